@@ -32,7 +32,7 @@ def evaluate(model: Model) -> None:
     paths = sorted(pathlib.Path("/pictures/train").glob("*/*.jpg"))
     images = numpy.stack([numpy.array(Image.open(path)) for path in paths])
     labels = torch.tensor([LABELS.index(path.parent.name) for path in paths])
-    loss = model(torch.from_numpy(images).permute(0, 3, 1, 2) / 255, labels)["loss"]
+    loss = model(torch.from_numpy(images).permute(0, 3, 1, 2), labels)["loss"]
     print(f"evaluated {len(paths)} files: loss {loss:.3f}")
 
 

@@ -17,9 +17,9 @@ LABELS = ["ellipse", "rectangle"]
 
 
 def decode(sample: orlop.Sample) -> dict:
-    """An image, and the label that its folder names."""
+    """An image, and the label that its folder names. The pixels stay bytes, because floats would be four times as much to copy."""
     image = Image.open(io.BytesIO(sample)).convert("RGB")
-    pixels = torch.from_numpy(numpy.array(image)).permute(2, 0, 1) / 255
+    pixels = torch.from_numpy(numpy.array(image)).permute(2, 0, 1)
     return {"pixels": pixels, "labels": LABELS.index(sample.name.split("/")[-2])}
 
 
@@ -29,7 +29,7 @@ class Model(torch.nn.Module):
         self.linear = torch.nn.Linear(3 * 32 * 32, len(LABELS))
 
     def forward(self, pixels: torch.Tensor, labels: torch.Tensor) -> dict:
-        return {"loss": torch.nn.functional.cross_entropy(self.linear(pixels.flatten(1)), labels)}
+        return {"loss": torch.nn.functional.cross_entropy(self.linear(pixels.flatten(1) / 255), labels)}
 
 
 def draw(label: str) -> bytes:

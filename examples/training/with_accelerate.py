@@ -16,10 +16,10 @@ if __name__ == "__main__":
     model = Model()
     model, optimizer = accelerator.prepare(model, torch.optim.SGD(model.parameters(), lr=0.01))
     data = orlop.torch.Samples(DATA, batch_size=16, seed=7, decode=decode)
-    loader = DataLoader(data, batch_size=None, num_workers=2)
+    loader = DataLoader(data, batch_size=None, num_workers=2, pin_memory=torch.cuda.is_available())
     for epoch in range(3):
         for batch in loader:
-            loss = model(**send_to_device(batch, accelerator.device))["loss"]
+            loss = model(**send_to_device(batch, accelerator.device, non_blocking=True))["loss"]
             optimizer.zero_grad()
             accelerator.backward(loss)
             optimizer.step()

@@ -31,5 +31,6 @@ if __name__ == "__main__":
     data = Samples(DATA, batch_size=16, seed=7, decode=decode)
     checkpoints = ModelCheckpoint(RUN, every_n_train_steps=10)
     trainer = L.Trainer(max_epochs=3, callbacks=[checkpoints], logger=False)
+    loader = DataLoader(data, batch_size=None, num_workers=2, pin_memory=torch.cuda.is_available())
     # ckpt_path="last" finds nothing in a bucket, and starts from step 0.
-    trainer.fit(Classifier(), DataLoader(data, batch_size=None, num_workers=2), ckpt_path=newest(RUN))
+    trainer.fit(Classifier(), loader, ckpt_path=newest(RUN))

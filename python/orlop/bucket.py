@@ -354,6 +354,22 @@ class Bucket:
         return samples
 
 
+def looks_like_address(path: object) -> bool:
+    """Also with one slash, to which pathlib shortens the two of "ais://runs"."""
+    scheme, found, _ = str(path).partition(":/")
+    return bool(found) and scheme.isalnum()
+
+
+def check_address(where: object) -> None:
+    """Refuses local paths, and addresses that pathlib has shortened."""
+    if not isinstance(where, (str, os.PathLike)):
+        raise TypeError(f"an address is a string such as ais://runs/llm, not {type(where).__name__}")
+    if looks_like_address(where) and "://" not in (text := str(where)):
+        raise Invalid(f"{text} has only one slash after its scheme, as pathlib leaves it: pass the string {text.replace(':/', '://', 1)!r}")
+    if not isinstance(where, str) or where.startswith(("/", "./", "../", "~")):
+        raise Invalid(f"{where} is a local path; expected an address in a bucket, such as ais://runs/llm")
+
+
 def locate(where: str | Bucket, options: Mapping[str, Any]) -> tuple[Bucket, str]:
     """The bucket and the rest of "ais://bucket/rest" or "ais://@cluster/bucket/rest"."""
     if unknown := sorted(options.keys() - {*_OPTIONS, "_login", "_own_patience"}):
@@ -363,6 +379,7 @@ def locate(where: str | Bucket, options: Mapping[str, Any]) -> tuple[Bucket, str
     if isinstance(where, Bucket):
         given = {key: value for key, value in options.items() if value is not None}
         return Bucket(where.uri, **{**where._options, **given}) if given else where, ""
+    check_address(where)
     scheme, _, path = where.partition("://") if "://" in where else ("ais", "", where)
     parts = 2 if path.startswith(("@", "#")) else 1
     words = path.split("/", parts)

@@ -12,8 +12,7 @@ import json
 import os
 import re
 import shutil
-from collections.abc import Iterator, Sequence
-from itertools import islice
+from collections.abc import Container, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -23,7 +22,7 @@ from ._saving import _published, _replacing, _saves
 from ._saving._saves import Save
 from ._sets._frozen_file import SUFFIX
 from ._sets._sample_list import SampleList
-from .bucket import Bucket, locate, locate_object
+from .bucket import Bucket, check_address, locate, locate_object, looks_like_address
 from .errors import Changed, Denied, Error, Invalid, NotFound
 
 _MARKER = ".complete"
@@ -35,7 +34,7 @@ _NAMES_IN_WARNING = 5
 
 
 
-def newest(where: str, *archives: str, **options: Any) -> str | None:
+def newest(where: str, *archives: str, ignore: str | Iterable[str] = (), **options: Any) -> str | None:
     """The address of the whole checkpoint with the highest step directly below these folders, or None.
 
     The step is the number after `step`, `iter` or `epoch` in its name, or else the last integer. If steps restart in each
@@ -47,31 +46,38 @@ def newest(where: str, *archives: str, **options: Any) -> str | None:
     It skips temporary names, empty files, and ZIP and safetensors files that are truncated. The logger `orlop` gets a warning for
     each of them, and for other possible checkpoints if they were written later than the result.
 
-    It raises Invalid instead of returning None if a folder has a whole file such as `checkpoint.pt`, whose name has no step,
-    because a job that starts again would overwrite that file. It also raises if an address is such a file.
+    It raises Invalid instead of returning None if a folder has a whole file such as `checkpoint.pt` or `weights/last.pt`, at any
+    depth outside the folders that have a step, because a job that starts again would overwrite that file. It also raises if an
+    address is such a file. `ignore` names files and folders that are no checkpoints, relative to each folder. It takes
+    patterns such as `"pretrained"` or `"data/*.pt"`.
 
     If an earlier folder has a checkpoint, an unavailable archive gives a warning, and the default of `patience` and `timeout`
     is 15 seconds there. Otherwise it raises its error."""
-    address, unordered = _search(where, archives, options)
-    if address is None and unordered:
-        raise Invalid(
-            f"newest() finds no checkpoint with a step and a known extension, but {unordered[0]} may be a checkpoint, and a job that "
-            f"starts again could overwrite it. To resume from that file, load it by its address, or {_saves.renaming(unordered[0])}. "
-            "If it is no checkpoint, such as initial weights, move it to another folder"
-        )
-    return address
+    ignored = _saves.Ignored(ignore)
+    if address := _search(where, archives, options, ignored):
+        return address
+    for place in where, *archives:
+        bucket, prefix = _locate_folder(place, options)
+        if name := next(_whole_files(bucket, prefix, ignored), None):
+            file = f"{bucket.uri}/{prefix}{name}"
+            folder, _, base = file.rpartition("/")
+            remedy = f"pass {folder} to newest()" if "/" in name and Save(base, 0, "", "").has_checkpoint_name else _saves.renaming(name)
+            raise Invalid(
+                f"newest() finds no checkpoint with a step and a known extension, but {file} may be a checkpoint, and a job that "
+                f"starts again could overwrite it. To resume from that file, load it by its address, or {remedy}. "
+                f"If it is no checkpoint, such as initial weights, pass ignore={[*ignored.patterns, name]!r}"
+            )
+    return None
 
 
-def _search(where: str, archives: Sequence[str], options: dict[str, Any]) -> tuple[str | None, list[str]]:
-    """The result of newest(), and the whole files that look like checkpoints in the folders without a result."""
-    best, address, unordered = None, None, list[str]()
+def _search(where: str, archives: Sequence[str], options: dict[str, Any], ignored: Container[str] = ()) -> str | None:
+    """The result of newest(), which also refuses to return None beside a possible checkpoint."""
+    best, address = None, None
     for place in where, *archives:
         bucket, prefix = _locate_folder(place, _BRIEF_WAITS | options if best else options)
         _login.warn_of_expiry(bucket)
         try:
-            found = _choose(bucket, prefix, saves := _listed(bucket, prefix), best)
-            if not (found or best):
-                unordered += islice(_whole_files(bucket, prefix, saves), 1)
+            found = _choose(bucket, prefix, best, ignored)
         except Error as error:
             if best is None or isinstance(error, (Denied, Invalid, NotFound)):
                 raise
@@ -79,7 +85,7 @@ def _search(where: str, archives: Sequence[str], options: dict[str, Any]) -> tup
             continue
         if found:
             best, address = found, f"{place.rstrip('/')}/{found.name.rstrip('/')}"
-    return address, unordered
+    return address
 
 
 def mark(where: str, **options: Any) -> None:
@@ -102,10 +108,13 @@ def download(where: str | SampleList, to: str | os.PathLike[str], **options: Any
     If `where` is a frozen data set of objects, such as a published model, or its URI, the result is a folder in `to` that is
     named after its digest. Each file is verified, and only missing or differing files are fetched. It raises Changed if a
     frozen version no longer exists."""
+    if looks_like_address(to):
+        raise Invalid(f"{to} is an address, but download() writes to a local folder")
     if isinstance(where, SampleList):
         return str(_published.download(where._with_options(options) if options else where, Path(to)))
     if not where:
         raise Invalid("there is no checkpoint to download: newest() returns None until the job has saved one, so check its result")
+    check_address(where)
     bucket, name = locate_object(where.rstrip("/"), options)
     if name.endswith(SUFFIX) and name in bucket:
         return str(_published.download(_published.opened(bucket, name), Path(to)))
@@ -135,7 +144,8 @@ def _download_file(bucket: Bucket, name: str, path: Path) -> None:
 
 
 def _locate_folder(where: str, options: dict[str, Any]) -> tuple[Bucket, str]:
-    if "://" not in str(where):
+    check_address(where)
+    if "://" not in where:
         raise Invalid(f"{where} is a local path; expected a folder in a bucket, such as ais://runs/llm")
     return locate(where.rstrip("/") + "/", options)
 
@@ -187,20 +197,22 @@ def _listed(bucket: Bucket, prefix: str) -> list[Save]:
     return saves
 
 
-def _whole_files(bucket: Bucket, prefix: str, saves: list[Save]) -> Iterator[str]:
-    """The addresses of the whole files that are named like checkpoints, beginning with the latest."""
-    names = {save.name for save in saves}
-    for save in sorted(saves, key=lambda save: save.written, reverse=True):
-        if not save.is_folder and _saves.is_named_like_checkpoint(save.name) and _flaw(bucket, prefix, save, names) is None:
-            yield f"{bucket.uri}/{prefix}{save.name}"
+def _whole_files(bucket: Bucket, prefix: str, ignored: Container[str]) -> Iterator[str]:
+    """The paths of the whole files that are named like checkpoints, outside the folders that have a step."""
+    for page in _saves.pages(bucket, prefix):
+        names = {save.name for save in page}
+        for save in sorted(page, key=lambda save: save.written, reverse=True):
+            if _saves.may_be_overwritten(save.name) and save.name not in ignored and _flaw(bucket, prefix, save, names) is None:
+                yield save.name
 
 
-def _choose(bucket: Bucket, prefix: str, saves: list[Save], to_beat: Save | None) -> Save | None:
+def _choose(bucket: Bucket, prefix: str, to_beat: Save | None, ignored: Container[str]) -> Save | None:
     """The newest whole checkpoint of one folder, if it is newer than an earlier folder's. It warns of what it passes over."""
+    saves = [save for save in _listed(bucket, prefix) if save.name not in ignored]
     candidates = [save for save in saves if save.is_folder or save.has_checkpoint_name]
     if to_beat and not any(save.may_follow(to_beat) for save in candidates):
         return None
-    _saves.add_folder_times(bucket, prefix, saves)
+    _saves.add_folder_times(bucket, prefix, saves, ignored)
     names, skipped, chosen = {save.name for save in saves}, set(), None
     for save in _saves.newest_first(candidates):
         if to_beat and not save.may_follow(to_beat):

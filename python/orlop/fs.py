@@ -7,6 +7,7 @@ pandas.read_parquet("ais://train/t.parquet", storage_options={"endpoint": "http:
 from __future__ import annotations
 
 import atexit
+import io
 import os
 import shutil
 import sys
@@ -515,10 +516,10 @@ class OrlopFileSystem(AbstractFileSystem):
     def pipe_file(self, path: str, value: Any, mode: str = "overwrite", **kwargs: Any) -> None:
         _check_options(path, kwargs)
         b, name = self._object(path)
-        if mode != "create":
+        if mode != "create" and not self._intrans:
             b.put(name, value)
             return
-        with self._open(path, "xb") as f:
+        with self.open(path, "xb" if mode == "create" else "wb") as f:
             f.write(value)
 
     def _open(
@@ -546,7 +547,7 @@ class OrlopFileSystem(AbstractFileSystem):
         if mode == "ab":
             with suppress(NotFound):
                 etag, begin = b.info(name).etag, b.get(name)
-        return _Writer(b, name, mode, etag, begin, autocommit)
+        return _Writer(b, name, mode, etag, begin, autocommit, may_borrow=not (autocommit or self.transaction.files))
 
     # ---- changes ----
 
@@ -558,13 +559,7 @@ class OrlopFileSystem(AbstractFileSystem):
             self._create_if_absent(bucket)
 
     def _create_if_absent(self, bucket: str) -> None:
-        """Needs the right to create buckets only if there is no such bucket."""
-        try:
-            self._bucket(bucket)._has_prefix("")
-        except NotFound:
-            self._bucket(bucket).create(exist_ok=True)
-        except Denied:
-            pass  # a user who may not list the bucket may still be allowed to write to it
+        _streams.create_if_absent(self._bucket(bucket))
 
     def makedirs(self, path: str, exist_ok: bool = False) -> None:
         if exist_ok:
@@ -872,6 +867,15 @@ class _Reader(AbstractBufferedFile):
         """The copy reads the same version, from the same position."""
         return partial(_Reader, **self._options), (self._version, self.fs, self.path, "rb", self.blocksize), {"loc": self.loc}
 
+    def readinto(self, buffer: Any) -> int:
+        """A read that is too long for the cache goes straight into the buffer, as torch.load() needs it for a tensor."""
+        view = memoryview(buffer).cast("B")[: max(self.size - self.loc, 0)]
+        if len(view) <= self.blocksize or view.readonly or self.closed or not isinstance(self.cache, _ProportionalCache):
+            return int(super().readinto(buffer))
+        self._version.read_into(self.loc, view)
+        self.loc += len(view)
+        return len(view)
+
     def readline(self, size: int | None = -1, /) -> bytes:
         stop = self.size if size is None or size < 0 else min(self.loc + size, self.size)
         if isinstance(self.cache, _ProportionalCache) and not self.closed:
@@ -904,16 +908,31 @@ def _exception_leaves_with_block() -> bool:
 
 
 class _Writer(SpooledTemporaryFile):  # type: ignore[type-arg]
-    """Gathers what is written; the object is stored when the file is closed, unless an exception closes it."""
+    """Gathers what is written; the object is stored when the file is closed, unless an exception closes it.
+
+    Lightning writes a whole checkpoint as one `bytes`, into the only file of a transaction. With `may_borrow`, such a value is
+    uploaded from where it is. Other files cannot do that, because many of them together would keep too much memory in use."""
 
     _fatal: str | None = None
 
-    def __init__(self, bucket: Bucket, name: str, mode: str, etag: str | None, begin: Any, autocommit: bool) -> None:
+    def __init__(self, bucket: Bucket, name: str, mode: str, etag: str | None, begin: Any, autocommit: bool, may_borrow: bool) -> None:
         super().__init__(max_size=_IN_MEMORY)
         self._bucket, self._name, self._autocommit = bucket, name, autocommit
         self._opened_as, self._etag = mode, etag  # except for wb, the object must stay as it was then
         self._handling = sys.exc_info()[1]  # a file may be written in order to report this one
+        self._may_borrow, self._has_borrowed = may_borrow, False
         self.write(begin)
+
+    def write(self, data: Any) -> int:
+        if self._has_borrowed:
+            self.rollover()
+        elif self._may_borrow and type(data) is bytes and len(data) > _IN_MEMORY and self._is_empty():
+            self._file, self._has_borrowed = io.BytesIO(data), True  # BytesIO shares a bytes object until it is changed.
+            return self._file.seek(0, io.SEEK_END)
+        return super().write(data)
+
+    def _is_empty(self) -> bool:
+        return isinstance(self._file, io.BytesIO) and self._file.tell() == 0 and not self._file.getvalue()
 
     def __exit__(self, kind: Any, value: Any, trace: Any) -> None:
         if kind is not None:

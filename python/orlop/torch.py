@@ -30,10 +30,10 @@ from ._loader._cursors import Cursor, position_of, without_progress
 from ._loader._position import Position
 from ._loader._ranks import Peers
 from ._loader._reading import Reading
-from ._saving import _dcp
+from ._saving import _dcp, _weights
 from ._sets import _skipping
 from ._sets._source import Source, copy_out
-from .bucket import AHEAD_BYTES, Bucket, Name, locate_object
+from .bucket import AHEAD_BYTES, Bucket, Name, locate, locate_object
 from .frozen import Frozen, _source_of
 
 if TYPE_CHECKING:
@@ -462,34 +462,29 @@ def save(state: Any, where: str, **options: Any) -> None:
 
 
 def load(where: str, *, weights_only: bool = True, map_location: Any = None, **options: Any) -> Any:
-    """torch.load() from "ais://bucket/name", by parallel reads into the memory of the tensors."""
-    with _streams.reader(*locate_object(where, options)) as file:
-        return torch.load(file, weights_only=weights_only, map_location=map_location)
+    """torch.load() from "ais://bucket/name", by parallel reads into the memory of the tensors.
+
+    It also reads a safetensors file, or a model's folder of such files, and returns a dict of tensors. These go to the device
+    that `map_location` names, by default the CPU. For a GPU, they pass through a few pinned buffers, so the host's memory does
+    not grow with the model. In a folder, the model is `model.safetensors`, else the files that its `*.safetensors.index.json`
+    names, else all `*.safetensors`. It raises Invalid if one of them is missing or truncated, or if two have the same tensor."""
+    return _weights.load(*locate(where, options), weights_only, map_location)
 
 
 def storage_writer(where: str, **options: Any) -> Any:
-    """For torch.distributed.checkpoint.save(): a checkpoint of many processes below "ais://bucket/prefix".
+    """For torch.distributed.checkpoint's save() and async_save(): a checkpoint of many processes below "ais://bucket/prefix".
+
+    Each file is streamed in parallel parts, and needs no local disk. `options` are those of `orlop.Bucket`, and those of
+    PyTorch's FileSystemWriter, such as `thread_count` and `cache_staged_state_dict`.
 
     If an overwrite is interrupted, the folder has no checkpoint that loads. So give each checkpoint a new folder."""
     from ._saving._dcp_storage import Writer
 
-    path, provider = _fsspec_path(where)
-    return Writer(path, **provider, **options)
+    return Writer(where, **options)
 
 
 def storage_reader(where: str, **options: Any) -> Any:
-    """For torch.distributed.checkpoint.load()."""
+    """For torch.distributed.checkpoint.load(). It reads the ranges that this rank needs in parallel, through a few buffers."""
     from ._saving._dcp_storage import Reader
 
-    path, provider = _fsspec_path(where)
-    return Reader(path, **provider, **options)
-
-
-def _fsspec_path(where: str) -> tuple[str, dict[str, Any]]:
-    """fsspec would give "s3://bucket" to another library, which bypasses the cluster."""
-    from . import fs  # noqa: F401  (makes ais:// known to fsspec, also where the package was not installed by pip)
-
-    scheme, _, path = str(where).partition("://")
-    if scheme in ("s3", "aws", "gs", "gcp", "az", "azure", "oc", "oci"):
-        return f"ais://{path}", {"provider": scheme}
-    return where, {}
+    return Reader(where, **options)

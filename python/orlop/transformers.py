@@ -26,6 +26,7 @@ from ._client import _streams
 from ._client._printable import log
 from ._saving import _saves
 from ._sets import _versions
+from .bucket import looks_like_address
 from .checkpoints import _MARKER
 from .errors import Changed, Error, Exists, Invalid, NotFound, TimedOut
 
@@ -104,7 +105,7 @@ class Checkpoints(TrainerCallback):
 
     def _newest(self, with_archive: bool = True) -> str | None:
         """The callback writes only folders, so a file beside them, such as the final model, does not stop a run."""
-        return checkpoints._search(self._places[0], self._places[1:] if with_archive else [], self._options)[0]
+        return checkpoints._search(self._places[0], self._places[1:] if with_archive else [], self._options)
 
     def _take_folder(self, step: int) -> str:
         """The later of two runs wins, because a lock would block a job that is requeued after a kill."""
@@ -218,7 +219,7 @@ class Checkpoints(TrainerCallback):
 
 
 def _check_arguments(args: Any) -> None:
-    if "://" in str(args.output_dir):
+    if looks_like_address(args.output_dir):
         raise Invalid(f"the Trainer takes output_dir={args.output_dir!r} for a local path: name a local folder there")
     if getattr(args, "enable_jit_checkpoint", False):
         raise Invalid("enable_jit_checkpoint saves without telling callbacks, so its checkpoint would not be stored: turn it off")

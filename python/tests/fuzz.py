@@ -1,4 +1,4 @@
-"""A coverage-guided fuzz target for Parquet footers, pinned objects and CSV. It takes libFuzzer's options; see python/tests/engines."""
+"""A coverage-guided fuzz target for Parquet footers, pinned objects, safetensors and CSV. It takes libFuzzer's options; see python/tests/engines."""
 
 import pathlib
 import sys
@@ -9,6 +9,7 @@ import atheris
 
 with atheris.instrument_imports(include=["orlop"]):
     from orlop import Invalid
+    from orlop._saving import _safetensors
     from orlop._sets import _pins
     from orlop._tables import _csv, _footers, _identity
 
@@ -48,6 +49,13 @@ def pins(data):
         assert (parsed.checksums[number] if number in parsed.present else None) == checksum
 
 
+def weights(header):
+    """The tensors of an accepted header fill the file."""
+    version = Memory(len(header).to_bytes(8, "little") + header + bytes(8))
+    with suppress(Invalid):
+        assert sum(tensor.stop - tensor.start for tensor in _safetensors.tensors(version)) == 8
+
+
 def table(data):
     """Whatever is accepted can be read, block by block, and has the keys that its text had."""
     version, file = Memory(data), {"name": "a.csv"}
@@ -68,9 +76,9 @@ def table(data):
 def main():
     file = parquet(rows(0, 4), row_group_size=2)
     seeds = b"P" + file[-8 - int.from_bytes(file[-8:-4], "little") : -8], b'Ca,b\r\n1,"x\n""y"\n2.5,z\n,true\n', b"Csep=\t\na\tb\n1\t2", b'Ca|b\n"x|1.10\ny"|1.9'
-    for i, seed in enumerate([*seeds, b"Ca, b,\n,,\n  \n1,2,", b"Na,bcd,s\0m"]):
+    for i, seed in enumerate([*seeds, b"Ca, b,\n,,\n  \n1,2,", b"Na,bcd,s\0m", b'S{"a":{"dtype":"F16","shape":[2,2],"data_offsets":[0,8]}}']):
         pathlib.Path(sys.argv[1], str(i)).write_bytes(seed)
-    atheris.Setup(sys.argv, lambda data: {b"P": footer, b"N": pins}.get(data[:1], table)(data[1:]))
+    atheris.Setup(sys.argv, lambda data: {b"P": footer, b"N": pins, b"S": weights}.get(data[:1], table)(data[1:]))
     atheris.Fuzz()
 
 

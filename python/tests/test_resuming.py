@@ -3,6 +3,7 @@
 import io
 import os
 import pathlib
+import re
 import subprocess
 
 import pytest
@@ -87,14 +88,17 @@ def test_a_file_in_place_of_the_folder_is_refused(bucket, name):
     assert newest(f"{bucket.uri}/checkpoints") is None and newest(f"{bucket.uri}/new.ckpt") is None
 
 
-@pytest.mark.parametrize("name", ["checkpoint.pt", "latest.pt", "net.pth", "model.safetensors", "state.pkl", "rl_model_1000_steps.zip", "model_20270104_0930_5"])
+@pytest.mark.parametrize("name", ["checkpoint.pt", "latest.pt", "net.pth", "model.safetensors", "state.pkl", "rl_model_1000_steps.zip", "model_20270104_0930_5",
+                                  "weights/last.pt", "checkpoint/model.pt", "checkpoints/net.pkl", "checkpoints/step-5.pt", "resnet50/best.pth",
+                                  "lightning_logs/version_0/checkpoints/last.ckpt", "2027-01-04/last.pt", "w[1]/last.pt"])
 def test_a_restart_does_not_overwrite_a_checkpoint_without_a_step(bucket, name):
     run, empty = f"{bucket.uri}/run", f"{bucket.uri}/empty"
     ot.save({"step": 500}, f"{run}/{name}")
     for places in [run], [run, empty], [empty, run]:
-        with pytest.raises(orlop.Invalid, match=f"{run}/{name} may be a checkpoint"):
+        with pytest.raises(orlop.Invalid, match=re.escape(f"{run}/{name} may be a checkpoint")):
             newest(*places)
     assert torch.load(io.BytesIO(bucket.get(f"run/{name}"))) == {"step": 500}
+    assert newest(run, ignore=name) is None and newest(run, ignore=["other", name.partition("/")[0]]) is None
     put(bucket, "archive/step-9.pt")
     assert newest(run, f"{bucket.uri}/archive") == f"{bucket.uri}/archive/step-9.pt"
 
@@ -103,7 +107,21 @@ def test_an_interrupted_first_save_is_no_checkpoint(bucket):
     torch.save({"step": 1}, file := io.BytesIO())
     for name, data in {"checkpoint.pt": file.getvalue()[:-30], "step-1.pt": b"", "latest.pt.tmp": file.getvalue(), "1/model.pt": file.getvalue()}.items():
         bucket.put(name, data)
+        bucket.put(f"weights/{name}", data)
+    put(bucket, "data/train.bin", "data/0.tar", "model_100/model.pt", "tmp/last.pt", ".cache/a/last.pt", "code/checkpoint.pyc", "checkpoint/__0_0.distcp")
     assert newest(bucket.uri) is None
+
+
+def test_the_advice_about_a_file_in_a_folder_works(bucket, caplog, monkeypatch):
+    monkeypatch.setattr("orlop._saving._saves._FILES_PER_FOLDER", 2)
+    put(bucket, *(f"out/images/{n}.jpg" for n in range(9)), "out/weights/step-5.pt", "pretrained/net.pt")
+    with pytest.raises(orlop.Invalid, match=r"move it out of pretrained/ .* ignore=\['out', 'pretrained/net.pt'\]"):
+        newest(bucket.uri, ignore="out/")
+    with pytest.raises(orlop.Invalid, match=f"pass {bucket.uri}/out/weights to newest"):
+        newest(bucket.uri, ignore="pretrained")
+    caplog.clear()
+    assert newest(bucket.uri, ignore="*.pt") is None and "possible" not in caplog.text
+    assert newest(f"{bucket.uri}/out/weights") == f"{bucket.uri}/out/weights/step-5.pt"
 
 
 def test_a_later_copy_is_no_reason_to_warn(bucket, caplog):

@@ -10,13 +10,13 @@ from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from typing import Any, BinaryIO
 from urllib.parse import quote, urlencode
 
 from ..bucket import Bucket, _raw
-from ..errors import Busy, Changed, Error, Invalid, NotFound, TimedOut, Unreachable
+from ..errors import Busy, Changed, Denied, Error, Invalid, NotFound, TimedOut, Unreachable
 from ._limits import Pool
 
 PART = 16 << 20
@@ -54,6 +54,16 @@ def upload(bucket: Bucket, name: str, write: Callable[[Any], object]) -> None:
             file.abort()
         time.sleep(pause)
         pause = min(2 * pause, 2)
+
+
+def create_if_absent(bucket: Bucket) -> None:
+    """Needs the right to create buckets only if there is no such bucket."""
+    try:
+        bucket._has_prefix("")
+    except NotFound:
+        bucket.create(exist_ok=True)
+    except Denied:
+        pass  # a user who may not list the bucket may still be allowed to write to it
 
 
 def _address(bucket: Bucket, name: str, query: dict[str, str]) -> tuple[str, str]:
@@ -106,6 +116,7 @@ class _Parts:
         self._pool = Pool(self._streams, thread_name_prefix="orlop-upload")
         self._sending: deque[tuple[Future[None], bytearray]] = deque()
         self._part, self._filled, self._parts = bytearray(), 0, 0
+        self._written = 0
         self.begun = False
         self.error: Exception | None = None
 
@@ -120,6 +131,7 @@ class _Parts:
     def write(self, data: Any) -> int:
         rest = memoryview(data).cast("B")
         length = len(rest)
+        self._written += length
         while rest and self.error is None:
             size = PART << self._parts // _PARTS_PER_SIZE
             n = min(len(rest), size - self._filled)
@@ -135,8 +147,14 @@ class _Parts:
                     self._send()
         return length
 
+    def tell(self) -> int:
+        return self._written
+
     def flush(self) -> None:
         """Parts are sent when they are full."""
+
+    def close(self) -> None:
+        """upload() completes the object after its function has returned."""
 
     def _begin(self) -> None:
         # This request waits for the cluster, and fails at once if the address or the bucket is wrong. The requests of the
@@ -197,6 +215,19 @@ class Version:
         self.info = bucket.info(name)
         self.size, self.uri = self.info.size, f"{bucket.uri}/{name}"
         self.parsed: Any = None  # a reader's cache for the file's own metadata
+
+    @contextmanager
+    def open(self) -> Iterator[BinaryIO]:
+        """A seekable file. A failed read is raised when the block ends, whatever the code in the block made of it."""
+        if self.size <= PART:
+            yield io.BytesIO(self._bucket.get(self._name))
+            return
+        ranges = _Ranges(self)
+        try:
+            yield io.BufferedReader(ranges, 1 << 20)
+        finally:
+            if ranges.error is not None:
+                raise ranges.error from None
 
     def read(self, start: int, end: int) -> bytes:
         return bytes(self.fetch(start, end))
@@ -348,16 +379,5 @@ class _Ranges(io.RawIOBase):
         return len(view)
 
 
-@contextmanager
-def reader(bucket: Bucket, name: str) -> Iterator[BinaryIO]:
-    """A seekable file. A failed read is raised when the block ends, whatever the code in the block made of it."""
-    version = Version(bucket, name)
-    if version.size <= PART:
-        yield io.BytesIO(bucket.get(name))
-        return
-    ranges = _Ranges(version)
-    try:
-        yield io.BufferedReader(ranges, 1 << 20)
-    finally:
-        if ranges.error is not None:
-            raise ranges.error from None
+def reader(bucket: Bucket, name: str) -> AbstractContextManager[BinaryIO]:
+    return Version(bucket, name).open()

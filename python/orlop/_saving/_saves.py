@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 from functools import cached_property
+from itertools import accumulate, batched
 
 from ..bucket import _PAGE, Bucket, Entry
+from ._safetensors import HEADER_MAX
 
 _WEIGHTS = (".pt", ".pth", ".pt.tar", ".pth.tar", ".safetensors")
 _STEP = r"(?:step|iter)s?[=_-]?(\d+)"
@@ -30,13 +33,14 @@ _MODEL_FILE = re.compile(
     r"\.(?i:ckpt|chkpt|pth?|safetensors|distcp|bin|zip|tar|pkl|pickle|joblib|h5|hdf5|keras|npz|msgpack|nemo|pdparams)(?![a-z])"
     r"|\.(?:complete|metadata)$|_METADATA$|(?:checkpoint|ckpt)[^/]*$"
 )
-_REPORT = re.compile(r"\.(?:txt|log|jsonl?|csv|ya?ml|md|py|sh|png|jpg|html|md5|sha\d+)$|-unfinished$")
+_REPORT = re.compile(r"\.(?:txt|log|jsonl?|csv|ya?ml|md|pyc?|ipynb|sh|png|jpg|html|md5|sha\d+)$|-unfinished$")
 _WITHOUT_SUFFIX = re.compile(r"[^.]*(?:model|step|iter|epoch)s?[=_-]?\d[^.]*")  # as in model_20270104_0930_5
 _CHECKPOINT_WORD = re.compile(r"checkpoint|ch?kpt|model|weights|snapshot|(?<![a-z])(?:last|latest|best|state|steps?|iter|epoch)(?![a-z])")
+_CHECKPOINT_FOLDER = re.compile(r"(?:^|/)(?:checkpoint|ch?kpt|weight)s?/[^/]*(?<!\.distcp)$")  # in which every model file counts
+_OTHER_NUMBER = re.compile(r"(?<![a-z])(?:version|run|exp|trial|seed|fold|rank)[=_-]?\d+|\d{4}-\d\d-\d\d[\d_-]*|\d+\.\d+")
 _FILES_PER_FOLDER = 1000  # beyond these, a folder's time may be too early
 _ZIP_START, _ZIP_END = b"PK\x03\x04", b"PK\x05\x06"
 _ZIP_END_BYTES, _ZIP_COMMENT_MAX = 22, 65535
-_SAFETENSORS_HEADER_MAX = 100_000_000
 
 
 def _without_metrics(name: str) -> str:
@@ -68,17 +72,29 @@ def is_named_like_checkpoint(name: str) -> bool:
     return has_checkpoint_suffix(lower := name.lower()) or (_may_be_checkpoint(lower) and bool(_CHECKPOINT_WORD.search(lower)))
 
 
-def renaming(address: str) -> str:
-    """The advice that makes newest() choose this file."""
-    name = address.rpartition("/")[2]
+def renaming(path: str) -> str:
+    """The advice that makes newest() choose this file, whose path is relative to the job's folder."""
+    folder, _, name = path.rpartition("/")
+    move = f"move it out of {folder}/ and " if folder else ""
     if not name.endswith(_WEIGHTS) and re.search(_STEP, name):
-        return f"give it an extension that newest() chooses, as in {name}.ckpt"
-    return f"name it after its step, as in step-100{next((suffix for suffix in _WEIGHTS if name.endswith(suffix)), '.ckpt')}"
+        return f"{move}give it an extension that newest() chooses, as in {name}.ckpt"
+    return f"{move}name it after its step, as in step-100{next((suffix for suffix in _WEIGHTS if name.endswith(suffix)), '.ckpt')}"
+
+
+class Ignored:
+    """The paths that match one of the patterns, or are in a folder that does."""
+
+    def __init__(self, patterns: str | Iterable[str]) -> None:
+        self.patterns = [pattern.strip("/") for pattern in ([patterns] if isinstance(patterns, str) else patterns)]
+
+    def __contains__(self, path: object) -> bool:
+        paths = accumulate(str(path).rstrip("/").split("/"), "{}/{}".format) if self.patterns else ()
+        return any(each == pattern or fnmatchcase(each, pattern) for each in paths for pattern in self.patterns)
 
 
 @dataclass
 class Save:
-    """A file or a folder directly below a job's folder. A folder's name ends with a slash."""
+    """A file or a folder, by its path in a job's folder. A folder's name ends with a slash."""
 
     name: str
     size: int
@@ -102,7 +118,7 @@ class Save:
 
     @property
     def is_temporary(self) -> bool:
-        return bool(_TEMPORARY.search(self.name))
+        return any(map(_TEMPORARY.search, re.findall(r"[^/]+/?", self.name)))
 
     @property
     def has_checkpoint_name(self) -> bool:
@@ -141,9 +157,9 @@ def newest_first(saves: list[Save]) -> list[Save]:
     return [save if save.epoch is None else next(replacements) for save in by_step]
 
 
-def _entries(bucket: Bucket, prefix: str, recursive: bool) -> Iterator[tuple[Entry, str]]:
-    """A recursive listing leaves out the end of a very large folder."""
-    after, most = None, 2 * _FILES_PER_FOLDER if recursive else _PAGE
+def _entries(bucket: Bucket, prefix: str, recursive: bool, abridged: bool = False) -> Iterator[tuple[Entry, str]]:
+    """An abridged listing leaves out the end of a very large folder."""
+    after, most = None, 2 * _FILES_PER_FOLDER if abridged else _PAGE
     while True:
         times: list[str] = []
         page = [Entry(*entry) for entry in bucket._core.list(prefix or None, after, recursive, most, times, True)]
@@ -152,7 +168,7 @@ def _entries(bucket: Bucket, prefix: str, recursive: bool) -> Iterator[tuple[Ent
             return
         after = page[-1].name
         folder = prefix + after[len(prefix) :].partition("/")[0]
-        if recursive and page[-_FILES_PER_FOLDER].name.startswith(f"{folder}/"):
+        if abridged and page[-_FILES_PER_FOLDER].name.startswith(f"{folder}/"):
             after = f"{folder}0"  # "0" follows "/"
 
 
@@ -162,12 +178,30 @@ def listed(bucket: Bucket, prefix: str) -> list[Save]:
     return [Save(name, 0, "", "") if name.endswith("/") else Save(name, e.size, e.checksum, written) for name, e, written in found if name]
 
 
-def add_folder_times(bucket: Bucket, prefix: str, saves: list[Save]) -> None:
+def add_folder_times(bucket: Bucket, prefix: str, saves: list[Save], ignored: Container[str]) -> None:
     folders = {save.name: save for save in saves if save.is_folder}
-    for entry, written in _entries(bucket, prefix, recursive=True) if folders else ():
+    for entry, written in _entries(bucket, prefix, recursive=True, abridged=True) if folders else ():
         name, slash, rest = entry.name[len(prefix) :].partition("/")
-        if (folder := folders.get(name + slash)) and _is_model_file(rest):
+        if (folder := folders.get(name + slash)) and _is_model_file(rest) and name + slash + rest not in ignored:
             folder.written = max(folder.written, written)
+
+
+def _has_step(folder: str) -> bool:
+    """True for 100, step-100 and model_100, but not for resnet50, version_0 or a date."""
+    return bool(re.search(_STEP, folder) or _SET_OFF_NUMBER.search(_OTHER_NUMBER.sub("", folder)))
+
+
+def may_be_overwritten(path: str) -> bool:
+    """Whether a file is named like a checkpoint, and is in no folder that has a step."""
+    *folders, name = path.lower().split("/")
+    is_named = is_named_like_checkpoint(name) or (_is_model_file(name) and bool(_CHECKPOINT_FOLDER.search(path.lower())))
+    return is_named and not any(map(_has_step, folders))
+
+
+def pages(bucket: Bucket, prefix: str) -> Iterator[list[Save]]:
+    """All files at any depth."""
+    for page in batched(_entries(bucket, prefix, recursive=True), _PAGE, strict=False):
+        yield [Save(e.name[len(prefix) :], e.size, e.checksum, written) for e, written in page if not e.name.endswith("/")]
 
 
 def is_truncated(bucket: Bucket, name: str, size: int) -> bool:
@@ -179,7 +213,7 @@ def is_truncated(bucket: Bucket, name: str, size: int) -> bool:
         tail = bucket.get(name, offset=max(0, size - _ZIP_END_BYTES - _ZIP_COMMENT_MAX))
         return not 0 <= tail.rfind(_ZIP_END) <= len(tail) - _ZIP_END_BYTES
     length = int.from_bytes(head[:8], "little")
-    if not name.endswith(".safetensors") or head[8:] != b"{" or length > _SAFETENSORS_HEADER_MAX:
+    if not name.endswith(".safetensors") or head[8:] != b"{" or length > HEADER_MAX:
         return False
     if size < 8 + length:
         return True
