@@ -32,6 +32,7 @@ SMALL, LARGE = 30_000, 8 << 20
 DATA = random.Random(1).randbytes(LARGE)
 LISTED = [f"{i:05}".rjust(900, "n") for i in range(9000)]  # a page of them has 8 MiB
 LARGE_PAGES, SORTS = 40, 2
+SMALL_WRITES = ROUNDS * (MIB << 20) // 2 // SMALL
 MEMBERS, SHARDS = 20_000, 10  # a sort of them spills
 PURPOSES = {"requests", "connections", "object_cache", "metadata_cache", "write_buffers", "io_buffers", "other"}
 
@@ -158,7 +159,9 @@ class Load:
                     self.stopping.wait()  # the uploads of this address need the same share of memory
                 if kind == self.sort and self.done["sort"] >= SORTS:
                     self.stopping.wait()
-                if self.stopping.wait(0 if kind in (self.small, self.job) and status == 200 else 0.3):
+                # Clients that have done their part slow down, so that a slow disk does not make the others do more work.
+                hurries = self.done[kind.__name__] < {self.small: SMALL_WRITES, self.job: JOBS}.get(kind, 0)
+                if self.stopping.wait(0 if hurries and status == 200 else 0.3):
                     return
 
     def put(self, w, bucket, name, size):
@@ -227,7 +230,7 @@ def test_all_kinds_of_load_together(tls, source):
         def has_done():
             assert node.alive() and front.alive(), "killed"
             peak[:] = max(peak[0], node.rss_mib()), max(peak[1], front.rss_mib())
-            return load.has_done(small=ROUNDS * (MIB << 20) // 2 // SMALL, large=10, batch=3, listing=3, large_listing=LARGE_PAGES, sort=SORTS, job=JOBS)
+            return load.has_done(small=SMALL_WRITES, large=10, batch=3, listing=3, large_listing=LARGE_PAGES, sort=SORTS, job=JOBS)
         try:
             for s in readers:
                 begin_download(s)
