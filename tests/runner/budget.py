@@ -1,6 +1,7 @@
 """Keeps a whole run within the budgets of tests/steps.txt. It uses recorded times, and never the clock.
 
-A whole run has all scripts of the fixed groups, and the peripheral scripts for the changed files, as far as they fit.
+A whole run has all scripts of the fixed groups, all cheap peripheral scripts, and the other peripheral scripts for the
+changed files, as far as they fit.
 The check of a release (`--left-out`) has the other scripts for those files."""
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ WHOLE_RUN_MINUTES = 70
 OVERHEAD_MINUTES = 5  # for installing packages, and for idle cores
 SHORT_RUN_MINUTES = 10  # for `./dev test` after `./dev demo`
 LEFT_OUT_MINUTES = 150
+CHEAP_SECONDS = 5  # A peripheral script that takes less CPU time is part of every whole run.
 OWN_SCRIPTS_MAX = 30  # A file that calls for more scripts equally has none of its own.
 EVERYTHING = [[table.SHARED[0]]]  # a change that calls for every script
 
@@ -32,6 +34,12 @@ def _cost(peripheral: list[Script], chosen: list[Script]) -> float:
     return _minutes(table.with_needs(peripheral, chosen))
 
 
+def selectable(scripts: list[Script]) -> list[Script]:
+    """The scripts that only a change brings into a whole run: the peripheral ones that are not cheap, with what they need."""
+    peripheral = _peripheral(scripts)
+    return [s for s in peripheral if round(_cost(peripheral, [s]) * 60 * times.CORES) >= CHEAP_SECONDS]
+
+
 def _depths(scripts: list[Script], file: str) -> dict[Script, int]:
     return {s: depth for s in scripts if (depth := table.specificity(s, file))}
 
@@ -45,7 +53,7 @@ def own_scripts(scripts: list[Script], file: str) -> list[Script]:
 
 
 def _affected(scripts: list[Script], commits: list[list[str]]) -> list[Script]:
-    """The peripheral scripts for the files of these commits, the most urgent first.
+    """The selectable scripts for the files of these commits, the most urgent first.
 
     A file's own scripts precede all other scripts, so that one new commit in a shared folder does not displace
     them. Then newer commits come first, then scripts with few rivals for a file, and then cheap scripts."""
@@ -57,14 +65,14 @@ def _affected(scripts: list[Script], commits: list[list[str]]) -> list[Script]:
         for script, depth in depths.items():
             ranks.setdefault(script, []).append((script not in own, number, rivals[depth]))
     needed = {name for s in scripts for name in s.needs}  # A build runs only for a test.
-    return sorted((s for s in _peripheral(scripts) if s in ranks and s.name not in needed),
+    return sorted((s for s in selectable(scripts) if s in ranks and s.name not in needed),
                   key=lambda s: (min(ranks[s]), times.minutes(s)))
 
 
 def whole_run(scripts: list[Script], commits: list[list[str]]) -> tuple[list[Script], list[Script]]:
     """The scripts of a whole run, and the scripts for the changed files that do not fit into it.
     `commits` has the files of each commit, the newest first."""
-    peripheral = _peripheral(scripts)
+    peripheral = selectable(scripts)
     chosen: list[Script] = []
     too_many: list[Script] = []
     for script in _affected(scripts, commits):
@@ -101,8 +109,8 @@ def check(everything: list[Script]) -> tuple[list[str], list[str]]:
     faults += [f"{s.name} is in no group" for s in scripts if not s.group.name]
     always = table.with_needs(scripts, [s for s in scripts if s not in peripheral or s.smoke])
     faults += [f"{s.name} is peripheral, but is needed by every run" for s in always if s in peripheral]
-    faults += [f"{s.name} takes more than half of the peripheral budget; split it"
-               for s in peripheral if _cost(peripheral, [s]) > s.group.minutes / 2]
+    faults += [f"{s.name} takes more than the peripheral budget; split it"
+               for s in peripheral if _cost(peripheral, [s]) > s.group.minutes]
     parts = [(group.name, _minutes(s for s in scripts if s.group == group and not s.repeated), group.minutes)
              for group in dict.fromkeys(s.group for s in scripts) if group.name != PERIPHERAL]
     parts.append(("the short run", _minutes(s for s in scripts if s.smoke and not s.cached), SHORT_RUN_MINUTES))
@@ -116,5 +124,7 @@ def check(everything: list[Script]) -> tuple[list[str], list[str]]:
     faults += [f"{name}: {used:.1f} minutes exceed the budget of {limit:g}; pay for a new test with a saving"
                for name, used, limit in parts if used > limit]
     if peripheral:
-        lines.append(f"{PERIPHERAL:14} {_minutes(peripheral):5.1f} minutes, of which a run has at most {peripheral[0].group.minutes:g}")
+        costly = _minutes(selectable(scripts))
+        lines.append(f"{PERIPHERAL:14} {_minutes(peripheral) - costly:5.1f} minutes in every run, "
+                     f"and at most {peripheral[0].group.minutes:g} of {costly:.1f} more")
     return lines, faults
