@@ -20,7 +20,7 @@ _Atomic bool fault_on;
 
 enum { RULES_MAX = 32, CLASS_MAX = 64 };
 
-enum action { ACT_ERRNO, ACT_SHORT, ACT_KILL, ACT_KILL_AFTER, ACT_HANG, ACT_SEGV };
+enum action { ACT_ERRNO, ACT_SHORT, ACT_KILL, ACT_KILL_AFTER, ACT_HANG, ACT_SEGV, ACT_HOLD };
 
 struct rule {
         char cls[CLASS_MAX]; /* class of calls, or name of a point */
@@ -66,6 +66,16 @@ static NORETURN void hang(void)
                 (void)pause();
 }
 
+/* Lets a test arrange a race: the line tells it that the thread has arrived. */
+static void hold(const char *point)
+{
+        const char *release = getenv("ORLOP_FAULT_RELEASE");
+
+        (void)fprintf(stderr, "held at the fault point %s\n", point);
+        while (release == NULL || access(release, F_OK) != 0)
+                (void)usleep(10000);
+}
+
 static void write_to_null(void)
 {
         volatile int *volatile nowhere = NULL;
@@ -75,6 +85,10 @@ static void write_to_null(void)
 static bool parse_action(struct str s, struct rule *r)
 {
         r->action = ACT_ERRNO;
+        if (r->point && str_eq(s, STR("hold"))) {
+                r->action = ACT_HOLD;
+                return true;
+        }
         if (str_eq(s, STR("kill")))
                 r->action = ACT_KILL;
         else if (str_eq(s, STR("kill-after")))
@@ -229,6 +243,7 @@ void fault_after(const char *cls)
 struct err *fault_point(const char *name)
 {
         struct rules *rules = enter();
+        bool holds = false;
         int sys = 0;
 
         for (unsigned i = 0; rules && i < rules->n; i++) {
@@ -238,10 +253,13 @@ struct err *fault_point(const char *name)
                         continue;
                 if (r->action == ACT_KILL)
                         die();
+                holds = r->action == ACT_HOLD;
                 sys = r->sys;
                 break;
         }
         leave();
+        if (holds)
+                hold(name);
         return sys ? err_sys(sys, "fault point %s", name) : NULL;
 }
 

@@ -8,7 +8,7 @@
  *   "point:store.commit.before:1:kill"  first passage;  "any:17:kill"  the 17th mutating system call ends the
  *     process before it runs,
  *   "any:17:kill-after" after it;  "all:17:EIO" the 17th call of whatever class;  "fdatasync:1+:hang" calls that never come back;
- *   "pwrite:3:segv" a write through a null pointer.  Several are separated by ';'.
+ *   "pwrite:3:segv" a write through a null pointer;  "point:NAME:1:hold" waits for the file ORLOP_FAULT_RELEASE.  ';' separates them.
  * With ORLOP_FAULT_COUNT=FILE the number of mutating calls is written to FILE at exit. Only in builds with
  * -DORLOP_FAULTS=1 (all but release packages; the option is on by default in this tree). Any thread. */
 #ifndef ORLOP_OS_FAULT_H

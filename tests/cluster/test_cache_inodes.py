@@ -166,6 +166,34 @@ def has_ended(run):
     return not run["end-time"].startswith("0001")
 
 
+def test_an_eviction_ends_when_writes_have_taken_its_space(tmp_path, monkeypatch):
+    """The write for which it began fits before its end, and another one waits by then."""
+    monkeypatch.setenv("ORLOP_FAULT", "point:cache.evicted:1:hold")
+    monkeypatch.setenv("ORLOP_FAULT_RELEASE", str(release := tmp_path / "release"))
+    monkeypatch.setenv("ORLOP_LOG_LEVEL", "debug")
+    objects = dict.fromkeys((f"o{i}" for i in range(150)), os.urandom(1 << 20))
+    with cluster(1, 200, None, objects) as (c, _), c.wire(timeout=60) as w, ThreadPoolExecutor(1) as pool:
+        log = c.members[0].log
+        w.expect(w.create_bucket("data"))
+        for name in objects:
+            w.expect(w.request("GET", f"/v1/objects/source/{name}?provider=azure"))
+
+        def write_until_the_end():
+            for i in itertools.takewhile(lambda _: "an eviction ends" not in log(), itertools.count()):
+                w.expect(w.put("data", f"o{i}", bytes(3 << 20)))
+
+        try:
+            w.expect(w.put("data", "first", bytes(50 << 20)))
+            until("the end of the eviction", lambda: "held at the fault point cache.evicted" in log())
+            assert (waits := log().count("a write waits for an eviction")) > 0
+            writer = pool.submit(write_until_the_end)
+            until("another waiting write", lambda: log().count("a write waits for an eviction") > waits)
+        finally:
+            release.touch()
+        writer.result()
+        assert re.search("an eviction ends: (.*)", log())[1] == "writes have taken its space"
+
+
 @pytest.fixture
 def held_by_readers():
     """A node whose cache takes most of the disk, and a function that ends the slow reads of all that data."""

@@ -1,6 +1,8 @@
 /* flow/cloud/cache.c: see cache.h. */
+#define LOG_FOLDER "flow"
 #include "flow/cloud/cache.h"
 
+#include "base/log.h"
 #include "flow/layout/layout.h"
 #include "flow/cloud/holders.h"
 #include "flow/cloud/pieces.h"
@@ -12,6 +14,7 @@
 #include "meta/hub.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "os/fault.h"
 #include "os/stop.h"
 #include "store/space.h"
 #include "store/unstored.h"
@@ -293,8 +296,13 @@ static bool has_freed(void *node)
 void flow_cache_end_yield(struct node *n, bool evicted, bool of_all)
 {
         STOP_CHILD(stop_current(), STOP_UNNEEDED, has_freed, n);
-        if (evicted)
+        if (evicted) {
+                err_free(fault_on ? fault_point("cache.evicted") : NULL);
                 store_await_freeing(n->store);
+                log_debug("an eviction ends: %s", !flow_cache_is_short(n) ? "its space has returned"
+                                                  : has_freed(n)          ? "writes have taken its space"
+                                                                          : "its space has not returned");
+        }
         if (of_all)
                 n->work->cache_stuck = !evicted && flow_cache_is_short(n) ? situation(n) : 0;
         n->work->cache_yielding = false;

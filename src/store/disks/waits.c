@@ -77,6 +77,7 @@ struct err *store__wait_for_room(struct store *s, uint64_t room, struct err *ref
         mutex_lock(&s->waits.lock);
         list_append(&s->waits.list, &w.link);
         mutex_unlock(&s->waits.lock);
+        log_debug("a write waits for an eviction");
         struct err *e = retry(s, &w, attempt, arg);
         LOCK_SCOPE(&s->waits.lock);
         list_remove(&w.link);
