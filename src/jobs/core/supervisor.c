@@ -253,8 +253,9 @@ static void set_stopped(const struct look *l, struct job_doc *d, const struct jo
         d->changed_ns = date_now_ns();
         if (why) {
                 snprintf(d->err, sizeof(d->err), "%s", why->err);
-                snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted on target %s: %.128s", p->kind->name,
-                         p->id, why->target, why->err);
+                snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted on target %s: ", p->kind->name, p->id, why->target);
+                size_t n = strlen(d->abort_err), room = sizeof(d->abort_err) - n - 1;
+                snprintf(d->abort_err + n, room + 1, "%.*s", (int)room, why->err); /* it may end with a command */
         } else if (v->gone) {
                 snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted: its target has left the cluster",
                          p->kind->name, p->id);
