@@ -270,17 +270,26 @@ static struct err *all_are_here(struct store *s, bool *ret)
         return NULL;
 }
 
+/* Whether a disk that was at this path is not here. Another one may have been there since. */
+static bool lacks_disk_of(struct store *s, const struct openings *o, const char *path)
+{
+        for (unsigned i = 0; i < o->n; i++)
+                if (!strcmp(o->list[i].path, path) && !find_open(s, &o->list[i]))
+                        return true;
+        return false;
+}
+
 /* A directory that could not be opened, and whose disk is here under another path, holds nothing. */
 static struct err *forget_moved(struct store *s, const struct openings *o)
 {
         bool all;
         TRY(all_are_here(s, &all));
         for (unsigned i = 0; i < s->nmp; i++) /* the empty directory stands for the disk that is missing */
-                if (hides_missing_disk(s, o, s->mp[i]))
+                if (is_open(s->mp[i]) && lacks_disk_of(s, o, s->mp[i]->path))
                         return NULL;
         for (unsigned i = 0; i < s->nmp; i++) {
                 struct mountpath *gone = s->mp[i];
-                if (!atomic_load(&gone->unopened))
+                if (!atomic_load(&gone->unopened) || lacks_disk_of(s, o, gone->path))
                         continue;
                 const struct opening *last = last_at(o, gone->path);
                 for (unsigned k = 0; last && k < s->nmp; k++) {
@@ -326,6 +335,18 @@ static bool is_written(const struct mountpath *mp)
         return is_open(mp) && atomic_load(&mp->state) == MOUNTPATH_ACTIVE;
 }
 
+/* While no disk is missing, one whose path has another disk was replaced. It must not count as missing there later. */
+static void forget_replaced(struct store *s, struct openings *o)
+{
+        for (unsigned i = 0; i < s->nmp; i++)
+                if (atomic_load(&s->mp[i]->unopened))
+                        return;
+        for (unsigned i = 0; i < s->nmp; i++)
+                for (struct opening *x = o->list; x < o->list + o->n && is_written(s->mp[i]); x++)
+                        if (!strcmp(x->path, s->mp[i]->path) && !find_open(s, x))
+                                *x->path = 0;
+}
+
 struct err *openings__save(struct store *s, const struct peers *p)
 {
         AUTO_FREE struct openings *o = NULL;
@@ -343,6 +364,7 @@ struct err *openings__save(struct store *s, const struct peers *p)
                         TRY(store__commit_rows(s->mp[i], own_rows, atomic_load(&s->mp[i]->counts.known) ? 2 : 1, false));
                         learn(o, str_of(s->mp[i]->id), next, str_of(s->mp[i]->path));
                 }
+        forget_replaced(s, o);
         for (unsigned i = 0; i < o->n; i++) {
                 const struct opening *x = &o->list[i];
                 if (!peers__knows(p, x->id)) /* emptied: it may come back as a new one */
