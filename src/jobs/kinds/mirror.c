@@ -14,11 +14,35 @@
 #include "os/date.h"
 #include "os/random.h"
 #include "store/resilver.h"
+#include "store/slices.h"
+#include "store/unmirrored.h"
 
 #define ID_LEN 10
 #define LOOK_NS (2 * NS_PER_SEC)
 #define REST_MIN_NS (5 * NS_PER_SEC) /* after a lack of space */
 #define REST_FACTOR 9                /* each pass reads the bucket's records again */
+
+/* A pass makes as many copies as the disks in service allow. The error must not end the other targets' parts. */
+static struct err *note_shortage(struct job *j, uint64_t bid)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = NULL;
+        struct store *store = job_node(j)->store;
+        const struct bucket *b;
+        char uri[192], path[STORE_PATH_MAX];
+
+        TRY(job__bucket(j, bid, &snap, &b));
+        long long wanted = b->props.mirror.enabled ? b->props.mirror.copies : 1;
+        if (wanted <= 1 || store_mirror_copies(store, bid) >= wanted)
+                return NULL;
+        bck_text(&b->bck, uri);
+        if (store_away(store, path))
+                job_note_error(j, err_new(ERR_UNAVAILABLE, "the mirror of %s is incomplete while mountpath %s is out of service: "
+                                          "bring it back, or replace it", uri, path));
+        else
+                job_note_error(j, err_new(ERR_UNAVAILABLE, "the mirror of %s is incomplete, because the node has too few disks "
+                                          "for mirror.copies=%lld: attach a disk, or lower that number", uri, wanted));
+        return NULL;
+}
 
 static struct err *mirror(struct job *j, void *plan)
 {
@@ -28,15 +52,17 @@ static struct err *mirror(struct job *j, void *plan)
         while (flow_buckets_are_late(job_node(j))) /* the store may not have the new number yet */
                 if (!job__sleep(j, 100 * NS_PER_MS))
                         return err_static(ERR_CANCELLED);
-        for (;;) {
+        err_free(store_note_unmirrored(job_node(j)->store)); /* look() tries again */
+        for (;; so_far = (struct job_so_far){ .job = j }) {
                 int64_t began = clock_mono_ns();
                 struct err *e = store_mirror(job_node(j)->store, p->bid, job__so_far, &so_far);
+                if (e == NULL && store_mirror_is_due(job_node(j)->store, p->bid)) /* the disks changed during the pass */
+                        continue;
                 if (err_code(e) != ERR_NO_SPACE)
-                        return e;
+                        return e != NULL ? e : note_shortage(j, p->bid);
                 log_err(LOG_INFO, "jobs", e, "the mirror job of %s waits for space", p->bck.name);
                 if (!job__sleep(j, MAX(REST_MIN_NS, REST_FACTOR * (clock_mono_ns() - began))))
                         return err_static(ERR_CANCELLED);
-                so_far = (struct job_so_far){ .job = j };
         }
 }
 
@@ -87,7 +113,7 @@ static struct err *start_if_missed(struct jobs *js, const struct snapshot *snap,
 }
 
 /* The start was refused, or this target was down when the bucket's setting changed. */
-static struct err *look(struct jobs *js, const struct snapshot *snap)
+static struct err *start_all_missed(struct jobs *js, const struct snapshot *snap)
 {
         if (store_resilver_due(jobs__node(js)->store) != 0) /* the resilver makes the copies */
                 return NULL;
@@ -99,6 +125,13 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
                         TRY(start_if_missed(js, snap, b));
         }
         return NULL;
+}
+
+static struct err *look(struct jobs *js, const struct snapshot *snap)
+{
+        struct err *e = start_all_missed(js, snap);
+
+        return err_first(e, store_note_unmirrored(jobs__node(js)->store));
 }
 
 static struct err *start(struct jobs *js, const struct job_start_args *a, char ret_id[static 40])

@@ -262,7 +262,7 @@ static struct err *forget_peers(struct mountpath *mp)
 {
         static const char *const names[] = { "peers",  "absent", "mended", "outdated", "unsure",
                                              "weight", "mixed",  "opened", "openings", "homes",
-                                             RESILVER_DUE_ROW };
+                                             "unmirrored", RESILVER_DUE_ROW };
         struct commit_row rows[ARRAY_LEN(names)];
         for (unsigned i = 0; i < ARRAY_LEN(names); i++)
                 rows[i] = (struct commit_row){ RECORDS_META, str_of(names[i]), STR_NONE, true };

@@ -13,6 +13,7 @@
  * An object that can not be read stays where it is, is said to the log and counted; all others are moved. The pass ends
  * with CORRUPT then, and the set stays mixed: the object goes on to answer with an error, not with "not found". */
 #include "os/crew.h"
+#include "os/fault.h"
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
 #include "store/disks/reads.h"
@@ -474,6 +475,8 @@ static struct err *walk_mountpath(struct walk *w, struct mountpath *mp)
                 e = report(w);
                 if (!e)
                         e = walk_step(p, &next);
+                if (!e && UNLIKELY(fault_on))
+                        e = fault_point("store.walk.step");
         } while (!e && next.n > 0);
         arena_fini(&p->arena);
         return e;
