@@ -1,7 +1,9 @@
 """A seeded model of one node whose disks are unmounted, lost, replaced and returned, while its jobs are interrupted.
 
-The operator does only what health and the erase tell them to do. After each event, the model checks:
-* Once health has passed, the loss of any one disk loses nothing that is mirrored, and no version is listed twice.
+A user with one folder writes and reads the data. The operator does only what health and the erase tell them to do.
+After each event, the model checks:
+* Once health has passed, the loss of any one disk loses nothing that is mirrored, no version is listed twice,
+  and health counts every object.
 * Once an erase has passed, no attached disk has the data of a deleted object."""
 
 import json
@@ -21,6 +23,7 @@ MIRROR = ["mirror.enabled=true", "mirror.copies=2"]
 CHUNKS = ["chunks.objsize_limit=64KiB", "chunks.chunk_size=32KiB"]
 MIRRORED = "plain", "versions", "parts", "encrypted"
 SPREAD = "spread"  # This bucket has no mirror, so only its deleted data is checked.
+FOLDER = "team/"
 SIZES = 64, 3_200, 40_000, 128_000
 ERASE = "job", "start", "cleanup-store", "--erase"
 
@@ -29,7 +32,7 @@ class Model:
     def __init__(self, cluster, slow, seed):
         self.cluster, self.member, self.slow, self.rng = cluster, cluster.members[0], slow, random.Random(seed)
         self.admin = Account(cluster, "admin", cluster.access.token)
-        self.orlop, self.s3 = self.admin.orlop, self.admin.s3()
+        self.orlop, self.admin_s3 = self.admin.orlop, self.admin.s3()
         self.stored = {bucket: {} for bucket in [*MIRRORED, SPREAD]}  # (name, version): data
         self.deleted = []  # the marks of deleted data
         for bucket in MIRRORED:
@@ -37,6 +40,7 @@ class Model:
         self.orlop("bucket", "create", f"ais://{SPREAD}", *(f"--props={p}" for p in CHUNKS))
         self.orlop("bucket", "settings", "set", "ais://versions", "versioning", "on")
         self.orlop("bucket", "settings", "set", "ais://encrypted", "encryption", "on")
+        self.s3 = self.admin.add_user(*(f"--prefix={bucket}/{FOLDER}=rw" for bucket in self.stored)).s3()
 
     # ---- clients ----
 
@@ -57,10 +61,13 @@ class Model:
             bucket = self.rng.choice(buckets)
             if self.stored[bucket] and self.rng.random() < 0.35:
                 name, version = key = self.rng.choice(list(self.stored[bucket]))
-                self.s3.delete_object(Bucket=bucket, Key=name, **({"VersionId": version} if bucket == "versions" else {}))
+                if bucket == "versions":  # The user may not delete a version permanently.
+                    self.admin_s3.delete_object(Bucket=bucket, Key=name, VersionId=version)
+                else:
+                    self.s3.delete_object(Bucket=bucket, Key=name)
                 self.forget(bucket, key)
                 continue
-            name = f"o{self.rng.randrange(3 if bucket == 'versions' else 10)}"
+            name = f"{FOLDER}o{self.rng.randrange(3 if bucket == 'versions' else 10)}"
             data = self.rng.randbytes(16).hex().encode() * (self.rng.choice(SIZES) // 32)
             key = name, self.put(bucket, name, data).get("VersionId", "null")
             self.forget(bucket, key)
@@ -123,8 +130,12 @@ class Model:
     # ---- checks ----
 
     def verify(self):
+        rows = {row["bucket"]: row for row in self.admin.json("health", status=None)["buckets"]}
         for bucket in MIRRORED:
-            listed = [(v["Key"], v["VersionId"]) for v in self.s3.list_object_versions(Bucket=bucket).get("Versions", [])]
+            row = rows[f"ais://{bucket}"]
+            assert (row["healthy"] + row["unprotected"], row["unavailable"]) == (len(self.stored[bucket]), 0), row
+            versions = self.s3.list_object_versions(Bucket=bucket, Prefix=FOLDER).get("Versions", [])
+            listed = [(v["Key"], v["VersionId"]) for v in versions]
             assert sorted(listed) == sorted(self.stored[bucket]), bucket
             for (name, version), data in self.stored[bucket].items():
                 which = {"VersionId": version} if bucket == "versions" else {}
@@ -173,7 +184,7 @@ def model(seed, tmp_path, monkeypatch):
     monkeypatch.setenv("LD_PRELOAD", str(slow.library))
     (keys := tmp_path / "master.keys").touch(0o600)
     keys.write_text("11" * 32 + "\n")
-    with Cluster(0, 0, both=1, mountpaths=4, secure=True, args=["--s3-seal-keys", keys]) as cluster:
+    with Cluster(0, 0, both=1, mountpaths=4, secure=True, past=True, args=["--s3-seal-keys", keys]) as cluster:
         yield Model(cluster, slow, seed)
 
 
@@ -181,14 +192,14 @@ def test_health_and_the_erase_tell_the_truth(model):
     m = model
     events = [m.unmount, m.replace, m.lose_and_return, m.empty_and_return, m.mirror_again]
     m.change(80)
-    for number, event in enumerate([m.replace, *m.rng.sample(events, len(events))]):
+    for number, event in enumerate(m.rng.sample(events, len(events))):
         print(event.__name__)
         event(m.rng.choice(m.member.dirs))
         m.await_health()
         m.check_any_loss(m.member.dirs)
         m.change(12)
-        if number % 2:
+        if number:
             m.cluster.idle()
-            m.interrupted(*ERASE)
+            m.interrupted(*(ERASE if number % 2 else ("job", "start", "scrub")))
         m.check_erase()
         m.verify()

@@ -30,7 +30,7 @@ def body(word, size):
     return (word * size)[:size]
 
 
-@pytest.mark.own_cluster
+@pytest.mark.own_cluster(past=True)
 def test_no_file_has_erased_data(cluster, admin, bucket):
     s3 = admin.s3()
     admin.orlop("bucket", "settings", "set", f"ais://{bucket}", "versioning", "on")
@@ -106,7 +106,7 @@ def follow(admin, message):
     admin.orlop(*re.search(r'"orlop ([^"]+)"', message)[1].split())
 
 
-@pytest.mark.own_cluster(mountpaths=3)
+@pytest.mark.own_cluster(mountpaths=3, past=True)
 def test_an_erase_names_what_a_change_of_disks_has_left(cluster, admin):
     s3, member = admin.s3(), cluster.members[2]
     disk, node = member.dirs[1], ("--node", member.ids()["target"])

@@ -6,23 +6,23 @@ import shutil
 import pytest
 
 from lib import sick
-from lib.node import until
-from lib.slow_syncs import SlowSyncs
+from lib.node import BINARY, until
 
 NAMES = [f"o{i}" for i in range(120)]
+MANY_NAMES = [f"o{i}" for i in range(1100)]
 MIRROR = "mirror.enabled=true", "mirror.copies=2"
 
 
-def fill(admin, bucket, *props):
+def fill(admin, bucket, *props, names=NAMES):
     admin.orlop("bucket", "create", f"ais://{bucket}", *(f"--props={p}" for p in props))
     with admin.wire() as w:
-        for name in NAMES:
+        for name in names:
             w.expect(w.put(bucket, name, name.encode()))
 
 
-def statuses(admin, bucket):
+def statuses(admin, bucket, names=NAMES):
     with admin.wire() as w:
-        return collections.Counter(w.get(bucket, name)[0] for name in NAMES)
+        return collections.Counter(w.get(bucket, name)[0] for name in names)
 
 
 def mountpath(admin, member, *words, status=0):
@@ -58,7 +58,7 @@ def mount(disk):
     move(disk.with_suffix(".away"), disk)
 
 
-@pytest.mark.own_cluster
+@pytest.mark.own_cluster(past=True)
 def test_an_enable_refuses_an_empty_mount_point(cluster, admin):
     fill(admin, "single", "redundancy=1")
     member = cluster.members[2]
@@ -74,7 +74,7 @@ def test_an_enable_refuses_an_empty_mount_point(cluster, admin):
     assert statuses(admin, "single") == {200: len(NAMES)}
 
 
-@pytest.mark.own_cluster(both=1, mountpaths=3)
+@pytest.mark.own_cluster(both=1, mountpaths=3, past=True)
 def test_a_disabled_disk_stays_disabled_while_it_is_not_mounted(cluster, admin):
     fill(admin, "single")
     member = cluster.members[0]
@@ -94,7 +94,7 @@ def test_a_disabled_disk_stays_disabled_while_it_is_not_mounted(cluster, admin):
     assert statuses(admin, "single") == {200: len(NAMES)}
 
 
-@pytest.mark.own_cluster(both=1, mountpaths=3)
+@pytest.mark.own_cluster(both=1, mountpaths=3, past=True)
 def test_another_disk_of_the_node_is_not_taken_for_the_missing_one(cluster, admin):
     """Two disks claim one path after a disk was created below its mount point."""
     fill(admin, "single")
@@ -115,25 +115,24 @@ def test_another_disk_of_the_node_is_not_taken_for_the_missing_one(cluster, admi
     assert statuses(admin, "single") == {200: len(NAMES)}
 
 
-@pytest.mark.own_cluster(both=1, mountpaths=3)
+@pytest.mark.own_cluster(both=1, mountpaths=3, past=True)
 def test_a_missing_disk_is_awaited_although_another_has_taken_its_path(cluster, admin):
     fill(admin, "single")
     member = cluster.members[0]
     _, second, third = member.dirs
     restart(cluster, member, lambda: (unmount(second), move(third, second)))
     assert set(statuses(admin, "single")) == {200, 503}
+    restart(cluster, member, lambda: move(second, third))
+    assert set(statuses(admin, "single")) == {200, 503}
+    restart(cluster, member, lambda: move(third, second))
     move(second.with_suffix(".away"), third)
     mountpath(admin, member, "enable", third)
     assert statuses(admin, "single") == {200: len(NAMES)}
 
 
-@pytest.mark.own_cluster(mountpaths=3)
+@pytest.mark.own_cluster(mountpaths=3, past=True)
 def test_a_mirror_hides_a_lost_disk_after_an_earlier_replacement(cluster, admin):
     member = cluster.members[2]
-    fill(admin, "earlier", "redundancy=1")
-    mountpath(admin, member, "detach", "--give-up", member.dirs[1])
-    mountpath(admin, member, "attach", "--anew", member.dirs[1])
-    cluster.rebalanced().idle()
     fill(admin, "new", "redundancy=1", *MIRROR)
     fill(admin, "missed", "redundancy=1")
     assert member.stop() == 0
@@ -154,29 +153,40 @@ def row_of(admin, bucket):
     return report, next(row for row in report["buckets"] if row["bucket"] == f"ais://{bucket}")
 
 
-@pytest.fixture
-def slow(tmp_path, monkeypatch):
-    """Ask for it before the cluster."""
-    syncs = SlowSyncs(tmp_path)
-    monkeypatch.setenv("LD_PRELOAD", str(syncs.library))
-    return syncs
+def counts_of(admin, bucket):
+    row = row_of(admin, bucket)[1]
+    return row["healthy"] + row["unprotected"], row["unavailable"], row["estimated"]
 
 
-def stop_mirror_job(slow, cluster, admin, bucket):
-    with admin.wire() as w:
-        for i in range(150):
-            w.expect(w.put(bucket, f"large{i}", bytes(40_000)))
-        with slow.of([m.pid for m in cluster.members], 0.3):
-            w.expect(w.action("POST", f"/v1/buckets/{bucket}", "make-n-copies", 2))
-            until("the job to run", lambda: "lack mirror copies" in admin.orlop("health", status=None).stdout)
-            admin.orlop("job", "stop", "--kind", "make-n-copies")
+def mirror_error(admin, bucket):
+    done = admin.orlop("job", "start", "mirror", f"ais://{bucket}", "--wait", status=None)
+    assert done.returncode != 0, done
+    return done.stdout + done.stderr
+
+
+def stop_mirror_job(cluster, admin, bucket):
+    """The job stops after at most 256 records of each disk."""
+    release = cluster.root / "release"
+    for member in cluster.members:
+        member.env.update(ORLOP_FAULT="point:store.walk.step:1+:hold", ORLOP_FAULT_RELEASE=str(release))
+    cluster.restart_all(BINARY)
+    cluster.rebalanced()
+    try:
+        with admin.wire() as w:
+            job = w.expect(w.action("POST", f"/v1/buckets/{bucket}", "make-n-copies", 2))[2].decode().strip('"\n')
+        until("the first steps", lambda: all(m.log().count("held at the fault point") == len(m.dirs) for m in cluster.members))
+        assert "lack mirror copies" in admin.orlop("health", status=1).stdout
+        admin.orlop("job", "stop", job)
+        until("the stop", lambda: all(f"[{job}] is stopping" in m.log() for m in cluster.members))
+    finally:
+        release.touch()
     cluster.idle()
 
 
-@pytest.mark.own_cluster
-def test_health_reports_a_mirror_whose_job_was_stopped(slow, cluster, admin):
+@pytest.mark.own_cluster(past=True)
+def test_health_reports_a_mirror_whose_job_was_stopped(cluster, admin):
     fill(admin, "late", "redundancy=1")
-    stop_mirror_job(slow, cluster, admin, "late")
+    stop_mirror_job(cluster, admin, "late")
     report, row = row_of(admin, "late")
     assert '"orlop job start mirror ais://late"' in " ".join(report["problems"]) and not report["healthy"]
     assert row["redundancy"] == "mirror 1/2" and row["mirror"] == {"copies": 2, "in_effect": 1}
@@ -188,15 +198,28 @@ def test_health_reports_a_mirror_whose_job_was_stopped(slow, cluster, admin):
     assert report["healthy"] and row["redundancy"] == "mirror 2" and row["unprotected"] > 0  # A lost node still loses them.
 
 
-@pytest.mark.own_cluster(both=1, mountpaths=3)
-def test_health_tells_a_complete_mirror_from_an_unfinished_one(slow, cluster, admin):
+@pytest.mark.own_cluster(both=1, mountpaths=3, past=True)
+def test_health_tells_a_complete_mirror_from_an_unfinished_one(cluster, admin):
     fill(admin, "complete", *MIRROR)
-    fill(admin, "late")
-    stop_mirror_job(slow, cluster, admin, "late")
+    fill(admin, "late", names=MANY_NAMES)
+    stop_mirror_job(cluster, admin, "late")
     assert row_of(admin, "complete")[1]["healthy"] == len(NAMES)
-    sick.empty(cluster.members[0].dirs[1])
-    until("the disk to leave", lambda: "taken out of service" in cluster.members[0].log())
+    admin.orlop("config", "set", "resilver.enabled=false")
+    member = cluster.members[0]
+    sick.empty(member.dirs[1])
+    until("the disk to leave", lambda: "taken out of service" in member.log())
+    for step in (lambda: None), (lambda: restart(cluster, member, lambda: None)), (lambda: admin.orlop("config", "set", "resilver.enabled=true")):
+        step()
+        assert counts_of(admin, "complete") == (len(NAMES), 0, False)
+        found = statuses(admin, "late", MANY_NAMES)
+        assert set(found) == {200, 503} and counts_of(admin, "late") == (found[200], found[503], False)
     cluster.idle()
+    assert counts_of(admin, "late") == (found[200], found[503], False)
+    with admin.wire() as w:
+        w.expect(w.put("late", "new", b""))
+    readable, unavailable, estimated = counts_of(admin, "late")
+    assert readable == found[200] + 1 and unavailable in (found[503], found[503] - 1) and estimated
+    assert "is out of service" in mirror_error(admin, "late")
     report, complete = row_of(admin, "complete")
     assert (complete["healthy"], complete["unavailable"], complete["incomplete"]) == (len(NAMES), 0, False)
     assert "ais://complete" not in str([report["problems"], report["notes"], report["repair"]])
@@ -206,13 +229,14 @@ def test_health_tells_a_complete_mirror_from_an_unfinished_one(slow, cluster, ad
     assert "mirrors have its objects" in str(row_of(admin, "complete")[0]["repair"])
 
 
-@pytest.mark.own_cluster
+@pytest.mark.own_cluster(past=True)
 def test_a_working_disk_that_a_mirror_needs_leaves_only_by_force(cluster, admin):
     fill(admin, "mirrored", *MIRROR)
     working, failed = cluster.members[1:]
     for words in ["detach", "--dry-run"], ["detach"], ["disable"]:
         assert "mirror.copies=2 needs" in mountpath(admin, working, *words, working.dirs[1], status=1).stderr
     mountpath(admin, working, "disable", "--force", working.dirs[1])
+    assert "too few disks" in mirror_error(admin, "mirrored")
     mountpath(admin, working, "enable", working.dirs[1])
     healthy(admin)
     restart(cluster, failed, lambda: unmount(failed.dirs[1]))

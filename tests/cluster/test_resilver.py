@@ -49,12 +49,13 @@ def cloud(monkeypatch):
 @contextlib.contextmanager
 def started(nodes=3, last_disk=None, **options):
     """Nodes with four disks each, and a mirrored bucket that has all of its objects on each node."""
-    cluster = Cluster(0, 0, both=nodes, mountpaths=4, secure=True, **options)
+    cluster = Cluster(0, 0, both=nodes, mountpaths=4, secure=True, past=True, **options)
     if last_disk:
         cluster.members[-1].dirs[-1] = last_disk
     with cluster:
         cluster.rebalanced()
         admin = Account(cluster, "admin", cluster.access.token)
+        admin.past_jobs = admin.orlop("--json", "job", "ls").stdout
         admin.orlop("bucket", "create", "ais://mirrored", "-p", "mirror.enabled=true", "-p", "mirror.copies=2")
         fill(admin, "mirrored")
         yield cluster, admin, cluster.members[-1]
@@ -84,7 +85,8 @@ def health(admin, part):
 
 
 def jobs(admin, kind):
-    return [json.loads(line) for line in admin.orlop("--json", "job", "ls", "--kind", kind).stdout.splitlines()]
+    rows = map(json.loads, admin.orlop("--json", "job", "ls", "--kind", kind).stdout.splitlines())
+    return [row for row in rows if row["snap"]["id"] not in admin.past_jobs]
 
 
 def start_copy(cluster, admin, cloud):

@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from lib import idle, tokens
+from lib import idle, past, tokens
 from lib.network import Network, need_namespaces
 from lib.node import (
     BINARY,
@@ -207,14 +207,14 @@ class Cluster:
     product's default. supervisor.py describes which exits of the daemons fail the test.
     secure: clients need TLS and a token; wire() has both. faults=False: the test takes no node
     away, so the nodes get a longer lease, which a busy machine does not make them lose.
-    closes: as for Node."""
+    closes: as for Node. past: the nodes have had a disk replaced, and were upgraded (past.py)."""
 
     def __init__(self, proxies: int = 3, targets: int = 3, both: int = 0, mountpaths: int = 2,
                  netns: bool = False, args: Iterable[object] = (), seed: int | str | None = None,
                  root: str | pathlib.Path | None = None, copies: int | None = None, mtu: int = 1500,
-                 secure: bool = False, faults: bool = True, closes: bool = False):
+                 secure: bool = False, faults: bool = True, closes: bool = False, past: bool = False):
         need_binary()
-        self.faults, self.closes = faults, closes
+        self.faults, self.closes, self.past = faults, closes, past
         self.rng, self.copies, self.mtu = random.Random(seed), copies, mtu
         self.netns, self.mountpaths, self.args = netns, mountpaths, [str(a) for a in args]
         if netns:
@@ -277,6 +277,8 @@ class Cluster:
                 self.network = Network(self.base, self.net, self.mtu)
                 for m in self.members:
                     self.network.add(m)
+            for m in self.members if self.past else ():
+                m.binary = past.first_binary()
             self.members[0].start("--init")
             self.set_copies()
             if rest := self.members[1:]:
@@ -284,12 +286,26 @@ class Cluster:
                 with concurrent.futures.ThreadPoolExecutor(8) as pool:
                     list(pool.map(lambda m: m.start("--join", token), rest))
             self.settle()
+            if self.past:
+                past.live_through(self)
             self.supervisor.expect_heartbeats()
         except BaseException:
             self.tell()
             self.close()
             raise
         return self
+
+    def restart_all(self, binary: str) -> None:
+        """Stops all members at once, and starts them with that daemon."""
+        nodes = [m.node for m in self.members if m.node]
+        for node in nodes:
+            node.terminate()
+        assert [node.stop() for node in nodes] == [0] * len(nodes)
+        for m in self.members:
+            m.binary = binary
+        with concurrent.futures.ThreadPoolExecutor(len(self.members)) as pool:
+            list(pool.map(Member.start, self.members))
+        self.settle()
 
     def set_copies(self) -> None:
         """Released versions, and an unfinished upgrade, lack the setting and keep one copy anyway. A cluster that requires a

@@ -25,10 +25,11 @@ def _tasks(wire: Wire) -> dict[tuple[str, str, str], Any]:
             for node in nodes if node["up"] for task in node["machine"]["tasks"] if task["subject"] != "scrub"}
 
 
-def _jobs(wire: Wire, despite: str) -> list[str]:
+def jobs(wire: Wire, despite: str) -> list[str]:
+    """The kinds of the running jobs."""
     status, _, body = wire.expect(wire.request("GET", "/v1/cluster?what=qryxstats", '{"show_active": true}'), 200, 404)
     by_target = json.loads(body) if status == 200 else {}
-    return [job["kind"] for jobs in by_target.values() for job in jobs or () if not job["is_idle"] and job["kind"] != despite]
+    return [job["kind"] for running in by_target.values() for job in running or () if not job["is_idle"] and job["kind"] != despite]
 
 
 def _wait_for_none(what: str, find: Callable[[], object]) -> None:
@@ -51,8 +52,8 @@ def _wait_for_steps(wire: Wire) -> None:
 def wait(wire: Wire, despite: str = "") -> None:
     """A job leaves work for the tasks, such as files to delete, and a task can start a job."""
     def one_quiet_round() -> list[str]:
-        if running := _jobs(wire, despite):
+        if running := jobs(wire, despite):
             return running
         _wait_for_steps(wire)
-        return _jobs(wire, despite)
+        return jobs(wire, despite)
     _wait_for_none("the jobs", one_quiet_round)
