@@ -300,8 +300,8 @@ void flow_cache_end_yield(struct node *n, bool evicted, bool of_all)
                 err_free(fault_on ? fault_point("cache.evicted") : NULL);
                 store_await_freeing(n->store);
                 log_debug("an eviction ends: %s", !flow_cache_is_short(n) ? "its space has returned"
-                                                  : has_freed(n)          ? "writes have taken its space"
-                                                                          : "its space has not returned");
+                                                  : has_freed(n) ? "writes have taken its space"
+                                                                 : "its space has not returned");
         }
         if (of_all)
                 n->work->cache_stuck = !evicted && flow_cache_is_short(n) ? situation(n) : 0;

@@ -27,11 +27,14 @@ static struct err *scan_present(const struct census_walk *w, struct present *ret
         struct obj_meta m;
         p.has_note = store_noted_objects(w->node->store, w->bucket->bid, &p.note);
         TRY(store_scan_open_node(w->node->store, w->bucket->bid, STR(""), &scan));
-        for (uint64_t n = 1; store_scan_next(scan, false, &name, &m) && store_scan_bid(scan) == w->bucket->bid; n++) {
+        for (uint64_t n = 1;
+             store_scan_next(scan, false, &name, &m) && store_scan_bid(scan) == w->bucket->bid;
+             n++) {
                 bool counts = !m.tombstone && !m.moved && !m.marker && !m.backup;
                 p.objects += counts;
                 p.noted += counts && m.born <= p.note.hlc;
-                p.changed += m.moved || (m.stamp.hlc > p.note.hlc && !(counts && m.born <= p.note.hlc));
+                p.changed +=
+                        m.moved || (m.stamp.hlc > p.note.hlc && !(counts && m.born <= p.note.hlc));
                 if (n % CLOCK_EVERY == 0 && clock_mono_ns() >= w->options->deadline_ns)
                         return err_first(store_scan_close(scan), err_static(ERR_TIMEOUT));
         }
@@ -45,8 +48,10 @@ static struct err *count_present(const struct census_walk *w, struct present *re
 {
         struct store *store = w->node->store;
         struct store_held held;
-        bool scans = w->bucket->props.mirror.enabled && (store_is_mixed(store) || store_mirror_copies(store, w->bucket->bid) == 0);
-        store_held(store, w->bucket->bid, &held); /* a resilver may have ended since w->held was read */
+        bool scans = w->bucket->props.mirror.enabled &&
+                     (store_is_mixed(store) || store_mirror_copies(store, w->bucket->bid) == 0);
+        store_held(store, w->bucket->bid,
+                   &held); /* a resilver may have finished since w->held was read */
         *ret = (struct present){ .objects = held.objects };
         if (!scans)
                 return NULL;

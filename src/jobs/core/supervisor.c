@@ -255,7 +255,7 @@ static void set_stopped(const struct look *l, struct job_doc *d, const struct jo
                 snprintf(d->err, sizeof(d->err), "%s", why->err);
                 snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted on target %s: ", p->kind->name, p->id, why->target);
                 size_t n = strlen(d->abort_err), room = sizeof(d->abort_err) - n - 1;
-                snprintf(d->abort_err + n, room + 1, "%.*s", (int)room, why->err); /* it may end with a command */
+                snprintf(d->abort_err + n, room + 1, "%.*s", (int)room, why->err); /* the error may name a command */
         } else if (v->gone) {
                 snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted: its target has left the cluster",
                          p->kind->name, p->id);

@@ -31,7 +31,8 @@ static struct err *save(struct mountpath *mp, struct str value)
         AUTO_ERR struct err *absent = disk_get(mp, RECORDS_META, ROW, &old);
         if (absent != NULL ? value.n == 0 : str_eq(old.data, value))
                 return NULL;
-        return store__commit_rows(mp, &(struct commit_row){ RECORDS_META, ROW, value, value.n == 0 }, 1, true);
+        return store__commit_rows(
+                mp, &(struct commit_row){ RECORDS_META, ROW, value, value.n == 0 }, 1, true);
 }
 
 struct err *store_note_unmirrored(struct store *s)
@@ -45,7 +46,9 @@ struct err *store_note_unmirrored(struct store *s)
         struct err *e = buf_err(&row);
         for (unsigned i = 0; i < atomic_load(&s->nmp) && !is_needless && e == NULL; i++)
                 if (mountpath_enter(s->mp[i])) {
-                        e = atomic_load(&s->mp[i]->state) == MOUNTPATH_ACTIVE ? save(s->mp[i], buf_str(&row)) : NULL;
+                        e = atomic_load(&s->mp[i]->state) == MOUNTPATH_ACTIVE
+                                    ? save(s->mp[i], buf_str(&row))
+                                    : NULL;
                         mountpath_leave(s->mp[i]);
                 }
         return e;
