@@ -12,7 +12,7 @@ _VERBS = (
     "add|build|call|check|choose|convert|correct|delete|encode|export|find|finish|flatten|freeze|give|index|install|leave|load|"
     "move|name|open|pass|pip|publish|read|remove|rename|replace|restore|run|save|set|split|stop|store|turn|undo|unset|use"
 )
-_IMPERATIVE = re.compile(rf"(?:^|[:;,.] |\bor |\botherwise )(?:{_VERBS}):? (?!must )\S", re.I)
+_IMPERATIVE = re.compile(rf"(?:^|^\{{\}}|[:;,.] |\bor |\botherwise )(?:{_VERBS}):? (?!must )\S", re.I)
 _NOT_REFUSALS = re.compile(r"log\.\w+|warnings\.warn|warn|print|notes\.append|_print_lines|(\w+\.)?add_argument|add|pinning|command|(\w+\.)?log_progress|re\.compile")
 
 

@@ -305,7 +305,12 @@ def test_checkpoints(bucket, tmp_path):
     bucket.put("run/step-4.pt", b"weights")
     follow("pass its folder to newest(), or load", lambda: newest(f"{run}/step-4.pt"), lambda: newest(run) == f"{run}/step-4.pt")
     bucket.put("new/initial.pt", b"weights")
-    follow("may be a checkpoint", lambda: newest(f"{bucket.uri}/new"), done(lambda: bucket.rename("new/initial.pt", "initial.pt"), lambda: newest(f"{bucket.uri}/new") is None))
+    follow("may be a checkpoint", lambda: newest(f"{bucket.uri}/new"), lambda: newest(f"{bucket.uri}/new", ignore=["initial.pt"]) is None)
+    follow("as pathlib leaves it", lambda: newest(Path(run)), lambda: newest(run))
+    bucket.put("deep/saves/step-1.pt", b"weights")
+    follow("deep/saves to newest()", lambda: newest(f"{bucket.uri}/deep"), lambda: newest(f"{bucket.uri}/deep/saves"))
+    bucket.put("yolo/weights/last.pt", b"weights")
+    follow("move it out of", lambda: newest(f"{bucket.uri}/yolo"), done(lambda: bucket.rename("yolo/weights/last.pt", "yolo/step-100.pt"), lambda: newest(f"{bucket.uri}/yolo")))
 
 
 def test_fsspec(node, bucket):
@@ -356,6 +361,7 @@ ELSEWHERE = {
     "call ray.init() first": "on_clusters.py::test_ray",
     "an extension that newest() chooses": "test_remedies.py::test_renaming_a_checkpoint",
     "name it after its step": "test_remedies.py::test_renaming_a_checkpoint",
+    "pass {} to newest()": "test_remedies.py::test_checkpoints",
     "differs from the model's file": "test_remedies.py::test_models",
     "lists other files than": "test_remedies.py::test_models",
 }

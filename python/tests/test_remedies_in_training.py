@@ -2,12 +2,16 @@
 
 import json
 import warnings
+from functools import partial
 from itertools import islice
 from operator import attrgetter
 from types import SimpleNamespace
 
 import pytest
+import safetensors.torch
+import torch
 import torch.distributed as dist
+import torch.distributed.checkpoint as dcp
 from corpora import frozen, jsonl, npy, rows
 from numpy import arange
 from remedies import done, endpoint, follow  # noqa: F401
@@ -15,6 +19,7 @@ from test_frameworks import on_ranks
 from torch.utils.data import DataLoader
 from torchdata.stateful_dataloader import StatefulDataLoader
 
+import orlop.torch as ot
 from orlop.checkpoints import mark
 from orlop.corpus import load, mix
 from orlop.torch import Samples
@@ -118,6 +123,28 @@ def test_ranks(eight, monkeypatch):
     follow("but RANK is not set", read(eight), done(lambda: monkeypatch.setenv("RANK", "1"), lambda: len(read(eight)()) == 4))
     monkeypatch.delenv("RANK")
     follow("or pass `rank` and `world`", read(eight), read(eight, rank=1, world=2))
+
+
+def test_loading_a_folder(bucket):
+    def loads(name):
+        return lambda: ot.load(f"{bucket.uri}/{name}")["w"].item() == 1
+
+    def loads_distributed():
+        dcp.load(loaded := {"w": torch.zeros(1)}, storage_reader=ot.storage_reader(f"{bucket.uri}/dcp"))
+        return loaded["w"].item() == 1
+
+    state = {"w": torch.ones(1)}
+    for name in "ab":
+        bucket.put(f"two/{name}.safetensors", safetensors.torch.save(state))
+    follow("have the tensor", loads("two"), loads("two/a.safetensors"))
+    for name in "ab":
+        bucket.put(f"two/{name}.safetensors.index.json", json.dumps({"weight_map": {"w": f"{name}.safetensors"}}).encode())
+    moves = (partial(bucket.rename, name, name.replace("two", "own", 1)) for name in bucket.names("two/b."))
+    follow("give each its own folder", loads("two"), loads("two/a.safetensors"), done(*moves, loads("own")), loads("two"))
+    ot.save(state, f"{bucket.uri}/plain/model.pt")
+    follow(": name the file to load", loads("plain"), loads("plain/model.pt"))
+    dcp.save(state, storage_writer=ot.storage_writer(f"{bucket.uri}/dcp"))
+    follow("with storage_reader()", loads("dcp"), loads_distributed)
 
 
 def test_the_trainers_callback(bucket, tmp_path):

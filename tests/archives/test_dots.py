@@ -6,6 +6,8 @@ import tarfile
 
 import pytest
 
+from lib.releases import AT_PREVIOUS_LEVEL
+
 CATS = [f"cat.{n}.{extension}" for n in range(12) for extension in ("jpg", "cls")]
 ROBOFLOW = [f"picture{n // 3}_jpg.rf.{hashlib.md5(b'%d' % n).hexdigest()}.jpg" for n in range(30)]
 LATE = [f"{n}.jpg" for n in range(1500)] + CATS[:4]
@@ -45,3 +47,9 @@ def test_the_last_dot_does_not_merge_files_without_an_extension(shuffle):
 def test_ordinary_names_need_no_choice(shuffle):
     shuffled = shuffle([f"{n}.{extension}" for n in range(20) for extension in ("jpg", "seg.png")])
     assert [name.replace("jpg", "seg.png") for name in shuffled[::2]] == shuffled[1::2]
+
+
+@pytest.mark.own_cluster(both=1, args=AT_PREVIOUS_LEVEL)
+def test_the_last_dot_waits_for_the_upgrade(shuffle):
+    assert "orlop cluster upgrade finish" in shuffle(CATS, "--dot=last", status=1)
+    assert shuffle(CATS, "--dot=first") == CATS
