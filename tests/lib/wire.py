@@ -109,14 +109,14 @@ class Wire:
         props: dict[str, Any] = json.loads(headers["Ais-Bucket-Props"])
         return props
 
-    def names(self, bucket: str, size: int = 1000) -> list[str]:
+    def names(self, bucket: str, size: int = 1000, prefix: str = "") -> list[str]:
         """Every name, read by pages of this size. As clients do, it asks again for a while where
         the answer is that a lost disk is being made good."""
         end = time.monotonic() + 60
         out: list[str] = []
         token, uuid = "", ""
         while True:
-            msg = {"props": "name", "pagesize": size, "uuid": uuid, "continuation_token": token}
+            msg = {"props": "name", "pagesize": size, "uuid": uuid, "continuation_token": token, "prefix": prefix}
             reply = self.action("GET", f"/v1/buckets/{bucket}", "list", msg)
             if reply[0] == 503 and b"listing would be " in reply[2] and time.monotonic() < end:
                 time.sleep(0.2)
