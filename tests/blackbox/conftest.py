@@ -15,6 +15,7 @@ from aistore.sdk.retry_config import RetryConfig
 from tenacity import Retrying, retry_if_exception_type, stop_after_attempt
 from urllib3.util.retry import Retry
 
+from lib.accounts import admin_of, recommended_cluster
 from lib.orlop import Node
 from wire import Wire
 
@@ -29,6 +30,7 @@ def pytest_report_header():
 
 def pytest_addoption(parser):
     parser.addoption("--only-sdk", action="store_true", help="leave out the tests that send only plain HTTP, which are the same for each SDK")
+    parser.addoption("--sdk-on-cluster", action="store_true", help="the fixture `client` reaches three nodes with TLS and tokens")
 
 
 def uses_sdk(item):
@@ -36,7 +38,19 @@ def uses_sdk(item):
     return "client" in item.fixturenames or any(name.endswith(("sdk_client", "Client")) for name in vars(item.module))
 
 
+def on_cluster(config, test):
+    return config.getoption("sdk_on_cluster") and not EXTERNAL and "client" in test.fixturenames
+
+
+def pytest_generate_tests(metafunc):
+    """When this parameter changes, pytest replaces `server` and all fixtures that depend on it."""
+    if on_cluster(metafunc.config, metafunc):
+        metafunc.parametrize("server", ["cluster"], indirect=True, scope="session", ids=[pytest.HIDDEN_PARAM])
+
+
+@pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config, items):
+    items.sort(key=lambda item: on_cluster(config, item))  # so that each server starts once
     if config.getoption("only_sdk"):
         config.hook.pytest_deselected(items=[item for item in items if not uses_sdk(item)])
         items[:] = filter(uses_sdk, items)
@@ -47,13 +61,25 @@ def pytest_collection_modifyitems(config, items):
 
 
 @pytest.fixture(scope="session")
-def server():
-    """The daemon's process, or None when AIS_ENDPOINT names a server."""
+def server(request):
+    """The daemon's process, or None when AIS_ENDPOINT names a server. In a cluster it is the first node."""
     if EXTERNAL:
         yield None
-        return
-    with Node(4) as srv:
-        yield srv
+    elif hasattr(request, "param"):
+        with recommended_cluster(mountpaths=4, faults=False) as cluster, pytest.MonkeyPatch.context() as patch:
+            admin, srv = admin_of(cluster), cluster.members[0].node
+            srv.credentials = {"token": admin.token, "ca_cert": admin.ca_file}
+            patch.setenv("REQUESTS_CA_BUNDLE", admin.ca_file)  # If the machine sets it, it overrides the SDK's ca_cert.
+            yield srv
+    else:
+        with Node(4) as srv:
+            yield srv
+
+
+@pytest.fixture(scope="session")
+def credentials(server):
+    """The arguments that a Client or a Wire needs for the server."""
+    return getattr(server, "credentials", {})
 
 
 @pytest.fixture(scope="session")
@@ -62,8 +88,8 @@ def endpoint(server):
 
 
 @pytest.fixture(scope="session")
-def wire(endpoint):
-    return Wire(endpoint)
+def wire(endpoint, credentials):
+    return Wire(endpoint, **credentials)
 
 
 # Fails at once instead of trying again.
@@ -79,8 +105,8 @@ def sdk_client(url, **more):
 
 
 @pytest.fixture(scope="session")
-def client(endpoint):
-    return sdk_client(endpoint)
+def client(endpoint, credentials):
+    return sdk_client(endpoint, **credentials)
 
 
 def random_name(prefix="bb"):

@@ -1,6 +1,7 @@
 """An OpenID Connect issuer, as far as servers ask one: its description and its keys, by https."""
 
 import contextlib
+import functools
 import http.server
 import json
 import select
@@ -13,6 +14,18 @@ import time
 import urllib.parse
 
 from lib.tokens import b64
+
+
+def new_key():
+    """The PEM text and the modulus of an RSA key."""
+    pem = subprocess.run(["openssl", "genrsa", "2048"], check=True, capture_output=True).stdout
+    modulus = subprocess.run(["openssl", "rsa", "-noout", "-modulus"], input=pem, check=True, capture_output=True).stdout
+    return pem, bytes.fromhex(modulus.decode().strip().split("=")[1])
+
+
+@functools.cache
+def shared_key(number):
+    return new_key()
 
 
 class Tunnel(socketserver.ThreadingTCPServer):
@@ -88,11 +101,11 @@ class Issuer:
         self.server.shutdown()
         self.server.server_close()
 
-    def add_key(self, kid):
-        path = self.folder / f"{kid}.pem"
-        subprocess.run(["openssl", "genrsa", "-out", path, "2048"], check=True, capture_output=True)
-        n = subprocess.run(["openssl", "rsa", "-in", path, "-noout", "-modulus"], check=True, capture_output=True, text=True).stdout.strip().split("=")[1]
-        self.keys[kid] = {"path": path, "jwk": {"kty": "RSA", "use": "sig", "alg": "RS256", "kid": kid, "n": b64(bytes.fromhex(n)), "e": "AQAB"}}
+    def add_key(self, kid, shared=False):
+        """Generating a key is slow. With `shared`, all issuers of this process have the same first key, the same second key, and so on."""
+        pem, n = shared_key(len(self.keys)) if shared else new_key()
+        (path := self.folder / f"{kid}.pem").write_bytes(pem)
+        self.keys[kid] = {"path": path, "jwk": {"kty": "RSA", "use": "sig", "alg": "RS256", "kid": kid, "n": b64(n), "e": "AQAB"}}
 
     def token(self, kid, named=None, alg="RS256", **claims):
         claims = {"iss": self.url, "sub": "alice", "exp": int(time.time()) + 600, **claims}

@@ -602,9 +602,9 @@ def test_delete_of_nothing_deletes_nothing(wire, bck):
 
 def test_rate_limit(wire, bucket):
     """Beyond the burst 429, for that kind of request and that bucket alone; switched off, all pass again."""
-    b = bucket.name
+    b, n = bucket.name, len(wire.request("GET", "/v1/daemon?what=smap").json()["pmap"])  # Each proxy allows its share.
     assert wire.put(b, "o", b"x").status_code == 200
-    assert wire.set_props(b, {"rate_limit": {"frontend": {"enabled": True, "max_tokens": 10, "burst_size": 5, "interval": "1m"}}}).status_code == 200
+    assert wire.set_props(b, {"rate_limit": {"frontend": {"enabled": True, "max_tokens": 10 * n, "burst_size": 5 * n, "interval": "1m"}}}).status_code == 200
     got = [wire.get(b, "o").status_code for _ in range(12)]
     assert got[:5] == [200] * 5 and set(got[6:]) == {429}, got
     assert wire.put(b, "p", b"x").status_code == 200

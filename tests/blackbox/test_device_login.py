@@ -19,7 +19,7 @@ GRANT = "urn:ietf:params:oauth:grant-type:device_code"
 @pytest.fixture
 def issuer(tmp_path):
     made = Issuer(tmp_path, *make_cert(tmp_path))
-    made.add_key("only")
+    made.add_key("only", shared=True)
     yield made
     made.close()
 

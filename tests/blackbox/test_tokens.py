@@ -273,7 +273,7 @@ def test_https_and_a_new_key(tmp_path, monkeypatch):
 def test_issuer_with_keys_of_its_own(tmp_path):
     cert, tls_key = make_cert(tmp_path)
     issuer = Issuer(tmp_path, cert, tls_key)
-    issuer.add_key("first")
+    issuer.add_key("first", shared=True)
     with Node() as srv:
         g = Wire(srv.url)
 
@@ -293,7 +293,7 @@ def test_issuer_with_keys_of_its_own(tmp_path):
         assert status(issuer.token("first", iss=issuer.url + "/")) == 401
         assert status(issuer.token("first", iss="https://elsewhere.example")) == 401
         assert status(token(SECRET, admin=True, iss=issuer.url)) == 401
-        issuer.add_key("second")
+        issuer.add_key("second", shared=True)
         assert status(issuer.token("second", named="first", admin=True)) == 401
         until("the new key", lambda: status(issuer.token("second", admin=True)) == 200)  # fetched again, but not at each request
         fetched = len(issuer.asked)
@@ -319,7 +319,7 @@ def trusting(srv, issuer, cert):
 def test_issuer_algorithms(tmp_path):
     cert, tls_key = make_cert(tmp_path)
     issuer = Issuer(tmp_path, cert, tls_key)
-    issuer.add_key("first")
+    issuer.add_key("first", shared=True)
     first = issuer.keys.pop("first")
     variants = {"twin": {"alg": "PS256", "kid": "first"}, "first": {}, "PS384": {"alg": "PS384"}, "PS512": {"alg": "PS512"},
                 "odd": {"alg": "XY1"}, "enc": {"use": "enc"}, "weak": {"n": b64(b"\xff" * 128)}}
@@ -340,7 +340,7 @@ def test_issuer_algorithms(tmp_path):
 def test_issuer_behind_a_proxy(tmp_path, way):
     cert, tls_key = make_cert(tmp_path)
     issuer = Issuer(tmp_path, cert, tls_key)
-    issuer.add_key("first")
+    issuer.add_key("first", shared=True)
     with Tunnel(issuer) as tunnel, Node(env={"https_proxy": tunnel.url, "no_proxy": "127.0.0.1" if way == "excepted" else "other.example"}) as srv:
         tunnel.refuses = way == "refused"
         assert trusting(srv, issuer, cert)(issuer.token("first", admin=True)) == 200
@@ -364,7 +364,7 @@ def test_issuers_as_they_are(tmp_path):
         for place, kid in shapes:
             issuer = Issuer(tmp_path, cert, tls_key)
             if signer is None:
-                issuer.add_key("signer")
+                issuer.add_key("signer", shared=True)
                 signer = issuer.keys["signer"]
             issuer.keys["signer"] = {**signer, "jwk": dict(signer["jwk"])}
             if kid:

@@ -38,11 +38,12 @@ def test_what_it_writes(wire, bck, urls):
 
 
 @pytest.mark.parametrize("ext", ["tar", "tgz"])
-def test_what_it_reads(client, wire, bck, make_bucket, urls, ext):
+def test_what_it_reads(client, wire, credentials, bck, make_bucket, urls, ext):
     for key, fields in SAMPLES.items():
         for field, data in fields.items():
             wire.put(bck, f"{key}.{field}", data)
     to = make_bucket()
     client.bucket(bck).objects(obj_names=[f"{k}.{f}" for k, fields in SAMPLES.items() for f in fields]).archive(f"all.{ext}", to_bck=client.bucket(to))
     until("the shard", lambda: wire.request("HEAD", f"/v1/objects/{to}/all.{ext}").status_code == 200)
-    assert read(urls(to, f"all.{ext}")) == SAMPLES
+    curl = "pipe:curl -sfL --cacert {ca_cert} -H 'Authorization: Bearer {token}' ".format(**credentials) if credentials else ""
+    assert read(curl + urls(to, f"all.{ext}")) == SAMPLES

@@ -8,6 +8,7 @@ import hashlib
 import http.client
 import json
 import socket
+import ssl
 from urllib.parse import quote, urlsplit
 
 import requests
@@ -27,10 +28,13 @@ ENTRY_CACHED, ENTRY_DIR, ENTRY_CHUNKED = 64, 256, 8192
 class Wire:
     """One gateway. Every method returns the final response, redirects followed."""
 
-    def __init__(self, url):
-        self.url = url.rstrip("/")
+    def __init__(self, url, token=None, ca_cert=None):
+        self.url, self.ca_cert = url.rstrip("/"), ca_cert
+        self.credentials = {"Authorization": f"Bearer {token}"} if token else {}
         self.session = requests.Session()
         self.session.trust_env = False
+        self.session.verify = ca_cert or True
+        self.session.headers.update(self.credentials)
 
     def request(self, method, path, **kw):
         kw.setdefault("timeout", TIMEOUT)
@@ -110,10 +114,11 @@ class Wire:
         url = self.url
         for _ in range(3):
             parts = urlsplit(url)
-            conn = http.client.HTTPConnection(parts.hostname, parts.port, timeout=TIMEOUT)
+            conn = (http.client.HTTPSConnection(parts.hostname, parts.port, timeout=TIMEOUT, context=ssl.create_default_context(cafile=self.ca_cert))
+                    if self.ca_cert else http.client.HTTPConnection(parts.hostname, parts.port, timeout=TIMEOUT))
             try:
                 conn.putrequest(method, target, skip_accept_encoding=True)
-                for key, value in headers:
+                for key, value in [*headers, *self.credentials.items()]:
                     conn.putheader(key, value)
                 if chunked:
                     conn.putheader("Transfer-Encoding", "chunked")
