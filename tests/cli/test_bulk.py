@@ -14,13 +14,13 @@ ODD = ["<a>&amp;", " spaces ", "é", "a%20b+c", "a//b", "\uffff"]
 
 
 def fill(who, bucket, names):
-    with who.wire() as w:
+    with who.folder_wire() as w:
         for name in names:
             w.expect(w.put(bucket, name, name.encode() + b"\n"))
 
 
 def names_in(who, bucket):
-    with who.wire() as w:
+    with who.folder_wire() as w:
         return w.names(bucket)
 
 
@@ -40,6 +40,8 @@ class Anyone(Account):
     def wire(self, at=None, timeout=PATIENCE):
         return Follower(self._member(at).port, timeout)
 
+    folder_wire = wire
+
 
 @pytest.fixture(scope="module")
 def anyone():
@@ -56,15 +58,15 @@ def relay(anyone, request):
         yield bucket, url, events
 
 
-def test_rm_deletes_by_pages(admin, user, cluster, bucket):
+def test_rm_deletes_by_pages(admin, folder_user, cluster, bucket):
     doomed = [f"run1/{i}" for i in range(1100)] + ["run1"] + [f"run1/{name}" for name in ODD]
-    fill(user, bucket, [*doomed, "run1/keep", "run1/spaces", "run10/a"])
+    fill(folder_user, bucket, [*doomed, "run1/keep", "run1/spaces", "run10/a"])
     before = requests(admin, cluster)
-    done = user.json("rm", "-r", f"ais://{bucket}/run1", "--exclude", "keep", "--exclude", "spaces")
+    done = folder_user.json("rm", "-r", f"ais://{bucket}/team/run1", "--exclude", "keep", "--exclude", "spaces")
     assert 0 < requests(admin, cluster) - before < 100
     assert (done["objects"], done["failed"]) == (len(doomed), 0)
     assert done["bytes"] == sum(len(name.encode()) + 1 for name in doomed)
-    assert names_in(user, bucket) == ["run1/keep", "run1/spaces", "run10/a"]
+    assert names_in(folder_user, bucket) == ["run1/keep", "run1/spaces", "run10/a"]
 
 
 def test_rm_names_each_object_that_a_page_leaves(admin, bucket):

@@ -16,14 +16,14 @@ def accepted(admin, cluster):
     return total
 
 
-def test_small_uploads_share_their_connections(admin, user, cluster, bucket, tmp_path):
+def test_small_uploads_share_their_connections(admin, folder_user, cluster, bucket, tmp_path):
     """Two of three uploads are redirected. A node closes the connection if it redirects a body that was only announced."""
     for i in range(OBJECTS):
         (tmp_path / str(i)).write_text(str(i))
     before = accepted(admin, cluster)
-    user.orlop("put", "-r", "-j", "2", tmp_path, f"ais://{bucket}/")
+    folder_user.orlop("put", "-r", "-j", "2", tmp_path, f"ais://{bucket}/team/")
     assert 0 < accepted(admin, cluster) - before < OBJECTS / 3
-    with user.wire() as w:
+    with folder_user.folder_wire() as w:
         assert len(w.names(bucket)) == OBJECTS
 
 

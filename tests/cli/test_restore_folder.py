@@ -7,6 +7,8 @@ import subprocess
 
 import pytest
 
+pytestmark = pytest.mark.same_user
+
 
 def versions(who, uri):
     return [json.loads(line) for line in who.orlop("--json", "versions", "ls", uri).stdout.splitlines()]
@@ -22,12 +24,12 @@ def write(who, bucket, objects):
     """None deletes the object."""
     with who.wire() as w:
         for name, data in objects.items():
-            w.expect(w.delete(bucket, name) if data is None else w.put(bucket, name, data))
+            w.expect(w.delete(bucket, "team/" + name) if data is None else w.put(bucket, "team/" + name, data))
 
 
 def read(who, bucket):
     with who.wire() as w:
-        return {name: w.expect(w.get(bucket, name))[2] for name in w.names(bucket)}
+        return {name.removeprefix("team/"): w.expect(w.get(bucket, name))[2] for name in w.names(bucket, prefix=who.folder)}
 
 
 def restore(who, uri, at, *options, status=0):
@@ -47,7 +49,7 @@ RESTORED = BEFORE | {"d/newer": b"new", "d2/outside": b"new"}
 @pytest.fixture
 def versioned(admin, bucket):
     admin.orlop("bucket", "settings", "set", f"ais://{bucket}", "versioning", "on")
-    return f"ais://{bucket}/"
+    return f"ais://{bucket}/team/"
 
 
 @pytest.fixture
@@ -59,19 +61,19 @@ def at(admin, bucket, versioned):
     return moment
 
 
-def test_a_dry_run_changes_nothing(user, versioned, at):
-    listed = versions(user, versioned)
-    old = {v["name"]: v["version"] for v in listed}
-    lines = user.orlop("versions", "restore", "-rn", "--delete", "--at", at, versioned + "d/").stdout.splitlines()
+def test_a_dry_run_changes_nothing(folder_user, versioned, at):
+    listed = versions(folder_user, versioned)
+    old = {v["name"].removeprefix("team/"): v["version"] for v in listed}
+    lines = folder_user.orlop("versions", "restore", "-rn", "--delete", "--at", at, versioned + "d/").stdout.splitlines()
     assert lines[1:] == [f"restore {versioned}d/changed version {old['d/changed']}",
                          f"restore {versioned}d/deleted version {old['d/deleted']}", f"delete {versioned}d/newer",
                          "dry run: 2 restored (7 B), 1 deleted, 2 already right, 0 failed"]
-    assert versions(user, versioned) == listed
+    assert versions(folder_user, versioned) == listed
 
 
 @pytest.mark.parametrize("options", [[], ["--delete"]])
 def test_a_user_with_a_prefix_restores_and_undoes(admin, bucket, versioned, at, options):
-    owner = admin.add_user(f"--prefix={bucket}/d/=rw")
+    owner = admin.add_user(f"--prefix={bucket}/team/d/=rw")
     printed = owner.orlop("versions", "restore", "-r", "--at", at, *options, versioned + "d/").stdout
     assert read(admin, bucket) == {name: data for name, data in RESTORED.items() if not (options and name == "d/newer")}
     assert ("1 kept" in printed) == (not options)
@@ -84,15 +86,15 @@ def test_a_user_with_a_prefix_restores_and_undoes(admin, bucket, versioned, at, 
     assert "no permission" in owner.orlop("versions", "restore", "-r", "--at", at, versioned + "d2/", status=1).stderr
 
 
-def test_the_undo_quotes_the_name(user, bucket, versioned):
+def test_the_undo_quotes_the_name(folder_user, bucket, versioned):
     folder = "it's $(a) \u00e9/"
-    write(user, bucket, {folder + "a&b=c": b"data"})
-    moment = after_last_change(user, versioned)
-    write(user, bucket, {folder + "a&b=c": None})
-    undo = restore(user, versioned + folder, moment)["undo"]
-    assert read(user, bucket) == {folder + "a&b=c": b"data"}
-    subprocess.run(["sh", "-c", undo], env=user.env(), check=True, capture_output=True)
-    assert read(user, bucket) == {}
+    write(folder_user, bucket, {folder + "a&b=c": b"data"})
+    moment = after_last_change(folder_user, versioned)
+    write(folder_user, bucket, {folder + "a&b=c": None})
+    undo = restore(folder_user, versioned + folder, moment)["undo"]
+    assert read(folder_user, bucket) == {folder + "a&b=c": b"data"}
+    subprocess.run(["sh", "-c", undo], env=folder_user.env(), check=True, capture_output=True)
+    assert read(folder_user, bucket) == {}
 
 
 def test_data_without_a_common_checksum_is_compared(admin, bucket, versioned):
@@ -106,12 +108,12 @@ def test_data_without_a_common_checksum_is_compared(admin, bucket, versioned):
     assert read(admin, bucket) == {"equal": large, "differs": large, "empty": b""}
 
 
-def test_a_multipart_object_is_restored_once(user, bucket, versioned, tmp_path):
+def test_a_multipart_object_is_restored_once(folder_user, bucket, versioned, tmp_path):
     (tmp_path / "large").write_bytes(bytes(range(256)) * 45000)
-    user.orlop("put", "--part-size=5MiB", tmp_path / "large", versioned + "large")
-    moment = after_last_change(user, versioned)
-    write(user, bucket, {"large": None})
-    assert [counts(restore(user, versioned, moment)) for _ in range(2)] == [{"restored": 1}, {"unchanged": 1}]
+    folder_user.orlop("put", "--part-size=5MiB", tmp_path / "large", versioned + "large")
+    moment = after_last_change(folder_user, versioned)
+    write(folder_user, bucket, {"large": None})
+    assert [counts(restore(folder_user, versioned, moment)) for _ in range(2)] == [{"restored": 1}, {"unchanged": 1}]
 
 
 def test_failures_are_named_and_have_one_hint(admin, bucket, versioned, at):
@@ -119,14 +121,14 @@ def test_failures_are_named_and_have_one_hint(admin, bucket, versioned, at):
     error = reader.orlop("versions", "restore", "-r", "--at", at, versioned, status=1).stderr
     assert error.count("has no permission") == 3 and error.count("hint:") == 1 and "to continue: orlop versions" in error
 
-    partial = admin.add_user(f"--prefix={bucket}/=ro", f"--prefix={bucket}/d2/=rw")
+    partial = admin.add_user(f"--prefix={bucket}/=ro", f"--prefix={bucket}/team/d2/=rw")
     summary = restore(partial, versioned, at, status=4)
     assert counts(summary) == {"restored": 1, "unchanged": 2, "kept": 1, "failed": 2} and not summary["complete"]
 
 
-def test_a_read_only_bucket_is_named_once(admin, user, bucket, versioned, at):
+def test_a_read_only_bucket_is_named_once(admin, folder_user, bucket, versioned, at):
     admin.orlop("bucket", "props", "set", f"ais://{bucket}", "access=ro")
-    error = user.orlop("versions", "restore", "-r", "--at", at, versioned, status=1).stderr
+    error = folder_user.orlop("versions", "restore", "-r", "--at", at, versioned, status=1).stderr
     assert error.count("the bucket is read-only") == 1 and error.count("access=su") == 1 and "no permission" not in error
 
 
@@ -139,10 +141,10 @@ def test_a_move_from_a_read_only_bucket_names_its_copy(admin, bucket):
     assert admin.orlop("cat", f"ais://{bucket}-to/a").stdout == "one"
 
 
-def test_times_and_zones(user, versioned, at):
+def test_times_and_zones(folder_user, versioned, at):
     def dry_run(time):
         return subprocess.run(["orlop", "--json", "versions", "restore", "-rn", "--at", time, versioned],
-                              env=user.env() | {"TZ": "XYZ-05:30"}, capture_output=True, text=True, check=True)
+                              env=folder_user.env() | {"TZ": "XYZ-05:30"}, capture_output=True, text=True, check=True)
 
     plain = at.strftime("%Y-%m-%d %H:%M:%S.%f")
     eastern = at.astimezone(datetime.timezone(datetime.timedelta(hours=2))).isoformat()
@@ -153,8 +155,8 @@ def test_times_and_zones(user, versioned, at):
         assert ("it means UTC" in done.stderr and f"--at {printed[:-1]}+05:30" in done.stderr) == (time == plain)
 
 
-def test_mistakes_change_nothing(user, versioned, at):
-    listed = versions(user, versioned)
+def test_mistakes_change_nothing(folder_user, versioned, at):
+    listed = versions(folder_user, versioned)
     for words, status, cause in [
             (["-r", "--at", "2200-01-01", versioned], 2, "2200-01-01T00:00:00Z is in the future"),
             (["-r", "--at", "2026-12-24 06:44 CET", versioned], 2, "offset from UTC"),
@@ -165,13 +167,13 @@ def test_mistakes_change_nothing(user, versioned, at):
             (["--at", at, versioned], 2, "--at requires -r"),
             (["--delete", versioned + "d/same", "null"], 2, "--delete requires -r"),
             ([versioned + "d/same"], 2, "name a version")]:
-        assert cause in user.orlop("versions", "restore", *words, status=status).stderr
-    assert versions(user, versioned) == listed
+        assert cause in folder_user.orlop("versions", "restore", *words, status=status).stderr
+    assert versions(folder_user, versioned) == listed
 
 
-def test_a_bucket_without_versions_is_refused(user, bucket):
-    write(user, bucket, {"a": b"data"})
-    assert "versioning is off" in user.orlop("versions", "restore", "-r", "--at=0s", f"ais://{bucket}", status=1).stderr
+def test_a_bucket_without_versions_is_refused(folder_user, bucket):
+    write(folder_user, bucket, {"a": b"data"})
+    assert "versioning is off" in folder_user.orlop("versions", "restore", "-r", "--at=0s", f"ais://{bucket}/team", status=1).stderr
 
 
 @pytest.mark.parametrize("null_is_current", [True, False])
@@ -180,7 +182,7 @@ def test_no_restore_destroys_the_version_null(admin, cluster, bucket, versioned,
         admin.orlop("bucket", "settings", "set", f"ais://{bucket}", "versioning", state)
 
     write(admin, bucket, {"a": b"first", "b": b"first"})
-    first = {v["name"]: v["version"] for v in versions(admin, versioned)}
+    first = {v["name"].removeprefix("team/"): v["version"] for v in versions(admin, versioned)}
     moment = after_last_change(admin, versioned)
     set_versioning("suspended")
     write(admin, bucket, {"a": b"only copy", "b": None})
@@ -191,7 +193,7 @@ def test_no_restore_destroys_the_version_null(admin, cluster, bucket, versioned,
 
     for member in cluster.members:
         with admin.wire(member) as w:
-            status, _, body = w.request("POST", f"/v1/versions/{bucket}?object=a&version={first['a']}")
+            status, _, body = w.request("POST", f"/v1/versions/{bucket}?object=team/a&version={first['a']}")
         assert status == 409 and b"enable versioning" in body
     assert "versioning on" in admin.orlop("versions", "restore", "-r", "--at", moment, versioned, status=1).stderr
     assert admin.orlop("versions", "cat", versioned + "a", "null").stdout == "only copy"

@@ -25,6 +25,7 @@ DATA = memoryview(random.Random(1).randbytes(MIB + 1) * 80)
 SECRET = "a-secret-of-the-tests-that-is-long-enough"
 
 require_fuse()
+pytestmark = pytest.mark.same_user
 
 
 @pytest.fixture(scope="module")
@@ -80,15 +81,15 @@ def kill(at):
     os.waitid(os.P_PID, PIDS[at], os.WEXITED | os.WNOWAIT)
 
 
-def test_a_full_disk_does_not_replace_an_object_without_a_limit(user, bucket, tmp_path):
-    user.orlop("put", "-", f"ais://{bucket}/model.h5", stdin="old")
+def test_a_full_disk_does_not_replace_an_object_without_a_limit(folder_user, bucket, tmp_path):
+    folder_user.orlop("put", "-", f"ais://{bucket}/team/model.h5", stdin="old")
     with attached("-t", "tmpfs", "-o", "size=32m", "none", tmp_path), \
-            mounted(user.env()["ORLOP_ENDPOINT"], bucket, f"--scratch={tmp_path}", env=user.env()) as at:
+            mounted(folder_user.env()["ORLOP_ENDPOINT"], f"{bucket}/team", f"--scratch={tmp_path}", env=folder_user.env()) as at:
         with open(at / "model.h5", "w+b", buffering=0) as f:
             write(f, DATA[: 48 * MIB], tmp_path)
             assert outcome(os.pwrite, f.fileno(), b"index", 9 * MIB) == "ENOSPC"
             assert outcome(f.close) == "ENOSPC"
-    assert user.orlop("cat", f"ais://{bucket}/model.h5").stdout == "old"
+    assert folder_user.orlop("cat", f"ais://{bucket}/team/model.h5").stdout == "old"
 
 
 def test_mounts_take_turns(node, disk):
@@ -200,7 +201,7 @@ def crowded(user, bucket, disk, mib, status=0):
     token = disk / "token"
     token.write_text(user.token)
     options = f"--token-file={token}", f"--ca-file={user.ca_file}", f"--scratch={disk}", "--scratch-limit=64MiB"
-    with mounted(user.env()["ORLOP_ENDPOINT"], bucket, *options, status=status) as at:
+    with mounted(user.env()["ORLOP_ENDPOINT"], f"{bucket}/team", *options, status=status) as at:
         hog = open(at / "hog", "w+b", buffering=0)
         try:
             os.unlink(hog.name)
@@ -211,7 +212,7 @@ def crowded(user, bucket, disk, mib, status=0):
 
 
 def fetched(user, bucket, name):
-    wire = user.wire()
+    wire = user.folder_wire()
     return wire.expect(wire.get(bucket, name))[2]
 
 
@@ -226,31 +227,31 @@ def write_zip(path, parts, stack):
         archive.writestr(str(i), data)
 
 
-def test_a_zip_replaces_its_object_only_when_it_is_closed(user, bucket, disk):
+def test_a_zip_replaces_its_object_only_when_it_is_closed(folder_user, bucket, disk):
     """The second header is in the second part, which is the oldest part that could be freed."""
     parts = DATA[: 9 * MIB], DATA[1 : 25 * MIB], b"end"
-    user.wire().put(bucket, "a.zip", b"old")
-    with crowded(user, bucket, disk, 30, -signal.SIGKILL) as at, contextlib.ExitStack() as stack:
+    folder_user.folder_wire().put(bucket, "a.zip", b"old")
+    with crowded(folder_user, bucket, disk, 30, -signal.SIGKILL) as at, contextlib.ExitStack() as stack:
         write_zip(at / "a.zip", parts, stack)
-        assert digest(fetched(user, bucket, "a.zip")) == digest(b"old")
+        assert digest(fetched(folder_user, bucket, "a.zip")) == digest(b"old")
         stack.close()
         write_zip(at / "a.zip", (parts[0], parts[1][1:]), stack)
         kill(at)
         assert outcome(stack.close) == "ENOTCONN"
-    assert members(fetched(user, bucket, "a.zip")) == list(map(digest, parts))
+    assert members(fetched(folder_user, bucket, "a.zip")) == list(map(digest, parts))
 
 
-def test_a_zip_is_sent_in_shorter_parts(admin, user, bucket, disk):
+def test_a_zip_is_sent_in_shorter_parts(admin, folder_user, bucket, disk):
     """Each member is larger than the free space, which is less than one part."""
     parts = DATA[: 5 * MIB], DATA[1 : 5 * MIB]
-    with crowded(user, bucket, disk, 60) as at, contextlib.ExitStack() as stack:
+    with crowded(folder_user, bucket, disk, 60) as at, contextlib.ExitStack() as stack:
         for name, redundancy in ("copies", "3"), ("slices", "2+1"):
             admin.orlop("bucket", "props", "set", f"ais://{bucket}", f"redundancy={redundancy}")
-            user.wire().put(bucket, name, b"old")
+            folder_user.folder_wire().put(bucket, name, b"old")
             write_zip(at / name, parts, stack)
-            assert digest(fetched(user, bucket, name)) == digest(b"old")
+            assert digest(fetched(folder_user, bucket, name)) == digest(b"old")
             stack.close()
-            assert members(fetched(user, bucket, name)) == list(map(digest, parts))
+            assert members(fetched(folder_user, bucket, name)) == list(map(digest, parts))
 
 
 def write_until_freed(file, disk):
