@@ -1,4 +1,4 @@
-"""A node for all tests, and buckets that are new for each."""
+"""A node and a cluster for all tests, and buckets that are new for each. in_a_folder.py says how a file gets the cluster."""
 
 import itertools
 import multiprocessing
@@ -14,6 +14,9 @@ import pytest
 import orlop
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests"))
+from in_a_folder import Site  # noqa: E402
+
+from lib.accounts import recommended_cluster  # noqa: E402
 from lib.orlop import ROOT, Node, scratch  # noqa: E402
 
 # Tests fork their ranks, and GNU OpenMP hangs in a child if the parent has started its threads.
@@ -27,6 +30,13 @@ _numbers = itertools.count()
 
 def pytest_addoption(parser):
     parser.addoption("--long", action="store_true", help="test every framework with every kind of worker")
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(items):
+    """The files that use the cluster come last, because it also takes CPU time while it is idle."""
+    files = {item.path for item in items if "shared_site" in item.fixturenames}
+    items.sort(key=lambda item: item.path in files)
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -62,7 +72,31 @@ def with_versions(node, bucket):
 @pytest.fixture(scope="session")
 def filled(node):
     """500 objects whose content follows from their names."""
-    b = orlop.Bucket("ais://filled", endpoint=node.url).create()
+    return _fill(orlop.Bucket("ais://filled", endpoint=node.url).create())
+
+
+@pytest.fixture(scope="session")
+def shared_site(tmp_path_factory):
+    (keys := tmp_path_factory.mktemp("site") / "keys").touch(0o600)
+    keys.write_text("ab" * 32)
+    with recommended_cluster(faults=False, args=["--s3-seal-keys", keys]) as cluster:
+        yield Site(cluster)
+
+
+@pytest.fixture
+def site(shared_site, monkeypatch):
+    """The cluster. The environment has the endpoint and the token of its user."""
+    for name, value in shared_site.user.variables().items():
+        monkeypatch.setenv(name, value)
+    return shared_site
+
+
+@pytest.fixture(scope="session")
+def filled_folder(shared_site):
+    return _fill(shared_site.folder("filled")).whole
+
+
+def _fill(b):
     for i in range(500):
         name = f"s{i:04d}"
         b.put(name, name.encode() * (i % 50 + 1))

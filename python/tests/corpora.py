@@ -7,7 +7,6 @@ import os
 import random
 import struct
 import tarfile
-import urllib.request
 from compression import zstd
 
 import numpy
@@ -52,7 +51,8 @@ def frozen(bucket, unit, files, folder="f", **options):
 
 
 def metric(node, name):
-    metrics = urllib.request.urlopen(f"{node.url}/metrics").read().decode().splitlines()
+    wires = [member.wire() for member in getattr(node, "members", [node])]
+    metrics = [line for wire in wires for line in wire.expect(wire.request("GET", "/metrics"))[2].decode().splitlines()]
     return sum(float(line.split()[-1]) for line in metrics if line.startswith(name))
 
 
@@ -62,7 +62,7 @@ def bytes_sent(node):
 
 def keep_versions(node, bucket):
     wire, document = node.wire(), b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
-    wire.expect(wire.request("PUT", f"/s3/{bucket.uri[6:]}?versioning", document))
+    wire.expect(wire.request("PUT", f"/s3/{bucket.uri.split('/')[2]}?versioning", document))
 
 
 def tar(files):

@@ -1,4 +1,4 @@
-"""The package against a node: objects, many at once, epochs, and what processes do with them."""
+"""The package as a user with one folder: objects, many at once, epochs, and what processes do with them."""
 
 import io
 import multiprocessing
@@ -12,16 +12,19 @@ import sys
 import threading
 import time
 
+import in_a_folder
 import pytest
 
 import orlop
 from lib.held_ranges import held_ranges
 
+bucket, filled, bare_bucket = in_a_folder.bucket, in_a_folder.filled, in_a_folder.bare_bucket
 
-def test_a_large_object_uses_several_connections(node, bucket):
-    bucket.put("large", data := random.Random(1).randbytes((1 << 20) + 1) * 64)
+
+def test_a_large_object_uses_several_connections(node, bare_bucket):
+    bare_bucket.put("large", data := random.Random(1).randbytes((1 << 20) + 1) * 64)
     with held_ranges(node.host, node.port, 0, 3) as (url, reached):
-        same = orlop.Bucket(bucket.uri, endpoint=url).get("large") == data
+        same = orlop.Bucket(bare_bucket.uri, endpoint=url).get("large") == data
         assert same and reached.is_set()
 
 
@@ -57,9 +60,9 @@ def test_objects(bucket):
     bucket.copy("a/b.txt", "a/c.txt")
     bucket.rename("a/c.txt", "d.txt")
     assert bucket.names() == ["a/b.txt", "d.txt"]
-    assert [(e.name, e.is_dir) for e in bucket.list(recursive=False)] == [
-        ("a/", True),
-        ("d.txt", False),
+    assert [(e.name, e.is_dir) for e in bucket.whole.list("team/", recursive=False)] == [
+        ("team/a/", True),
+        ("team/d.txt", False),
     ]
     bucket.delete("d.txt")
     with pytest.raises(orlop.NotFound):
@@ -106,55 +109,56 @@ def test_a_body_that_fails_stores_nothing(bucket):
     assert "half" not in bucket
 
 
-def test_errors(bucket, node):
+def test_errors(bucket, site):
     with pytest.raises(FileNotFoundError) as e:
         bucket.get("nothing")
     assert e.value.status == 404
     with pytest.raises(orlop.NotFound):
-        orlop.Bucket("ais://no-such-bucket", endpoint=node.url).put("x", b"")
+        orlop.Bucket("ais://no-such-bucket", **site.options(site.admin)).put("x", b"")
     with pytest.raises(ValueError, match="names no bucket"):
         orlop.Bucket("ais://b/object")
     with pytest.raises(TypeError):
         bucket.put("x", "text")
     with pytest.raises(TypeError):
-        bucket.get_many("name")
+        bucket.whole.get_many("name")
     with pytest.raises(ValueError):
-        bucket.get_many(["a\0b"])
+        bucket.whole.get_many(["a\0b"])
     with pytest.raises(ConnectionError):
         orlop.Bucket("ais://b", endpoint="http://127.0.0.1:1").get("x")
 
 
 def test_names_that_are_no_utf8(bucket):
-    name = b"caf\xe9.txt"
+    bucket, name = bucket.whole, b"team/caf\xe9.txt"
     bucket.put(name, b"1")
-    (listed,) = bucket.names()  # as characters that stand for the bytes: the server knows them
+    (listed,) = bucket.names("team/")  # as characters that stand for the bytes: the server knows them
     assert bucket.get(listed) == b"1"
     assert [bytes(s) for s in bucket.get_many([listed, name])] == [b"1", b"1"]
 
 
 def test_many(filled):
-    names = filled.names()
+    names = filled.names("team/")
     samples = filled.get_many(names[::7])
     assert [s.name for s in samples] == names[::7]
     assert all(bytes(s) == content_of(s.name) for s in samples)
-    assert filled.get_many(["nothing", names[0]], missing_ok=True)[0] is None
+    assert filled.get_many(["team/nothing", names[0]], missing_ok=True)[0] is None
     with pytest.raises(orlop.NotFound):
-        filled.get_many(["nothing"])
+        filled.get_many(["team/nothing"])
     one = samples[3]
     del samples
     assert memoryview(one) == content_of(one.name)  # its memory lives as long as it does
 
 
 def content_of(name):
+    name = name.removeprefix("team/")
     return name.encode() * (int(name[1:]) % 50 + 1)
 
 
 def read(bucket, **options):
-    return [s.name for s in bucket.epoch(bucket.names(), **options)]
+    return [s.name for s in bucket.epoch(bucket.names("team/"), **options)]
 
 
 def test_epoch(filled):
-    names = filled.names()
+    names = filled.names("team/")
     order = read(filled, seed=7)
     assert sorted(order) == names
     assert order != names
@@ -176,7 +180,7 @@ def test_another_number_of_readers_goes_on(filled):
     for world, each in ((2, 40), (4, 24), (2, 1000)):
         taken = []
         for rank in range(world):
-            epoch = filled.epoch(filled.names(), seed=1, rank=rank, world=world, block=8, skip=done)
+            epoch = filled.epoch(filled.names("team/"), seed=1, rank=rank, world=world, block=8, skip=done)
             taken += [s.name for _, s in zip(range(each), epoch)]
         assert sorted(taken) == sorted(order[done : done + world * each])
         done += len(taken)
@@ -200,16 +204,16 @@ def test_same_loss_as_from_files(bucket, tmp_path):
         content = struct.pack("4d", *(r.random() for _ in range(4)))
         (tmp_path / f"{i:03d}").write_bytes(content)
         bucket.put(f"{i:03d}", content)
-    order = read(bucket, seed=2)
-    loss = train(bucket.epoch(bucket.names(), seed=2))
-    assert loss == train((tmp_path / n).read_bytes() for n in order)
+    order = read(bucket.whole, seed=2)
+    loss = train(bucket.whole.epoch(bucket.whole.names("team/"), seed=2))
+    assert loss == train((tmp_path / n.removeprefix("team/")).read_bytes() for n in order)
     assert loss < 1e-3
 
 
 def _read_all(bucket, rank, out):
     wrong = sum(
         bytes(s) != content_of(s.name)
-        for s in bucket.epoch(bucket.names(), seed=3, rank=rank, world=4, batch=16)
+        for s in bucket.epoch(bucket.names("team/"), seed=3, rank=rank, world=4, batch=16)
     )
     out.put((rank, wrong))
 
@@ -217,7 +221,7 @@ def _read_all(bucket, rank, out):
 @pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
 def test_processes(filled, method):
     """A bucket that was used before serves children, however they are started; each gets its own samples."""
-    filled.get_many(filled.names()[:4])
+    filled.get_many(filled.names("team/")[:4])
     context = multiprocessing.get_context(method)
     out = context.Queue()
     children = [context.Process(target=_read_all, args=(filled, r, out)) for r in range(4)]
@@ -230,7 +234,7 @@ def test_processes(filled, method):
 
 
 def test_an_epoch_does_not_follow_a_fork(filled):
-    epoch = filled.epoch(filled.names(), batch=8)
+    epoch = filled.epoch(filled.names("team/"), batch=8)
     next(epoch)
     child = os.fork()
     if child == 0:
@@ -241,11 +245,11 @@ def test_an_epoch_does_not_follow_a_fork(filled):
             os._exit(0 if "fork" in str(e) else 2)
         os._exit(1)
     assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == 0
-    assert len(list(epoch)) == len(filled.names()) - 1
+    assert len(list(epoch)) == len(filled.names("team/")) - 1
 
 
 def test_threads(filled):
-    names, wrong = filled.names(), []
+    names, wrong = filled.names("team/"), []
 
     def work(k):
         for i in range(0, len(names), 20):
@@ -263,13 +267,15 @@ def test_threads(filled):
     assert wrong == []
 
 
-def test_a_restart_in_the_middle(filled, node):
-    epoch = filled.epoch(filled.names(), seed=5, batch=16, ahead=1)
+def test_a_restart_in_the_middle(bare_bucket, node):
+    for name in (names := [f"{i:03}" for i in range(500)]):
+        bare_bucket.put(name, b"data")
+    epoch = bare_bucket.epoch(names, seed=5, batch=16, ahead=1)
     seen = [next(epoch).name for _ in range(40)]
     node.stop()
     threading.Timer(0.5, node.start).start()
     seen += [s.name for s in epoch]
-    assert sorted(seen) == filled.names()
+    assert sorted(seen) == names
 
 
 def test_ctrl_c(silent):
@@ -293,13 +299,13 @@ def test_ctrl_c(silent):
 
 def test_pickle(filled):
     again = pickle.loads(pickle.dumps(filled))
-    assert again.names() == filled.names()
+    assert again.names("team/") == filled.names("team/")
 
 
 def test_read_ahead_is_bounded_in_bytes(bucket):
     """What has not been fetched when the object is replaced arrives with the new data."""
     bucket.put("large", b"a" * (1 << 20))
-    epoch = bucket.epoch(["large"] * 200, ahead_bytes=16 << 20, shuffle=False)
+    epoch = bucket.whole.epoch(["team/large"] * 200, ahead_bytes=16 << 20, shuffle=False)
     assert [next(epoch).position for _ in range(100)] == list(range(100))
     bucket.put("large", b"b" * (1 << 20))
     rest = bytes(memoryview(s)[0] for s in epoch)

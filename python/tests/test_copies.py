@@ -3,34 +3,17 @@
 import json
 import pickle
 import re
-import shutil
-import subprocess
-from pathlib import Path
-from types import SimpleNamespace
 
+import in_a_folder
 import pytest
 from corpora import jsonl, keep_versions
 
 import orlop
-from lib.orlop import BINARY, Cluster, scratch
 from orlop.__main__ import main
 from orlop.corpus import load
 
+bucket = in_a_folder.bucket
 ROWS = [{"id": n, "text": f"{n:04}" * 25} for n in range(1000)]
-
-
-@pytest.fixture(scope="module")
-def node():
-    """The first of three nodes, which replaces the single node of the other tests."""
-    root = scratch("orlop-python-")
-    with Cluster(proxies=1, targets=3, mountpaths=1, root=root, faults=False) as cluster:
-        first = cluster.proxies[0]
-        yield SimpleNamespace(url=f"http://127.0.0.1:{first.port}", wire=first.wire)
-    shutil.rmtree(root)
-
-
-def command(node, *words):
-    subprocess.run([Path(BINARY).with_name("orlop"), "--endpoint", node.url, *map(str, words)], check=True)
 
 
 def upload_in_parts(node, bucket, rows):
@@ -53,43 +36,45 @@ def edited():
 
 
 @pytest.mark.parametrize("way", ["backup", "backup with an earlier version", "copy"])
-def test_a_file_in_parts_is_recognized_in_a_copy(node, bucket, tmp_path, way):
-    keep_versions(node, bucket) if "version" in way else None
-    upload_in_parts(node, bucket, ROWS)
-    digest, copy = load(freeze(bucket))._order.digest, orlop.Bucket(f"{bucket.uri}-copy", endpoint=node.url)
+def test_a_file_in_parts_is_recognized_in_a_copy(site, bucket, tmp_path, way):
+    keep_versions(site, bucket) if "version" in way else None
+    upload_in_parts(site, bucket, ROWS)
+    digest, name = load(freeze(bucket))._order.digest, f"{bucket.whole.uri[6:]}-copy"
     if "version" in way:
-        upload_in_parts(node, bucket, edited())
+        upload_in_parts(site, bucket, edited())
     if way == "copy":
-        command(node, "cp", "-r", f"{bucket.uri}/", f"{copy.create().uri}/")
+        site.user.orlop("cp", "-r", f"{bucket.uri}/", f"{site.folder(name).uri}/")
     else:
-        command(node, "backup", bucket.uri, tmp_path / "backup", "--no-state")
-        command(node, "restore", tmp_path / "backup", f"{bucket.uri}={copy.uri}")
-    table = orlop.Frozen(f"{copy.uri}/f.frozen", bucket=copy.uri, endpoint=node.url)
+        site.admin.orlop("backup", bucket.whole.uri, tmp_path / "backup", "--no-state")
+        site.admin.orlop("restore", tmp_path / "backup", f"{bucket.whole.uri}=ais://{name}")
+        site.allow(name)
+    copy = in_a_folder.Folder(orlop.Bucket(f"ais://{name}"))
+    table = orlop.Frozen(f"{copy.uri}/f.frozen", bucket=copy.whole.uri, endpoint=site.url)
     assert list(load(table)) == ROWS and load(table)._order.digest == digest
     if "version" not in way:
-        upload_in_parts(node, copy, edited())
+        upload_in_parts(site, copy, edited())
         with pytest.raises(orlop.Changed):
             list(load(table))
 
 
-def test_an_earlier_set_accepts_a_fingerprint_only_on_request(node, bucket, monkeypatch, capsys):
-    upload_in_parts(node, bucket, ROWS)
+def test_an_earlier_set_accepts_a_fingerprint_only_on_request(site, bucket, monkeypatch, capsys):
+    upload_in_parts(site, bucket, ROWS)
     with monkeypatch.context() as patch:
         patch.setattr("orlop.frozen._record_s3_etags", lambda *arguments: None)
         earlier = freeze(bucket)
-    copy = orlop.Bucket(f"{bucket.uri}-copy", endpoint=node.url).create()
-    command(node, "cp", "-r", f"{bucket.uri}/", f"{copy.uri}/")
+    copy = site.folder(f"{bucket.whole.uri[6:]}-copy")
+    site.user.orlop("cp", "-r", f"{bucket.uri}/", f"{copy.uri}/")
     again = freeze(bucket)
     assert again.digest != earlier.digest and load(again)._order.digest == load(earlier)._order.digest
     bucket.delete("f/a b.jsonl")
 
     uri = f"{copy.uri}/f.frozen"
     with pytest.raises(orlop.Changed, match="accept_fingerprints=True"):
-        list(load(uri, endpoint=node.url))
-    accepting = pickle.loads(pickle.dumps(orlop.Frozen(uri, accept_fingerprints=True, endpoint=node.url)))
+        list(load(uri, endpoint=site.url))
+    accepting = pickle.loads(pickle.dumps(orlop.Frozen(uri, accept_fingerprints=True, endpoint=site.url)))
     assert list(load(accepting)) == ROWS
-    assert main(["check", uri, "--endpoint", node.url, "--accept-fingerprints", "--json"]) == 0
+    assert main(["check", uri, "--endpoint", site.url, "--accept-fingerprints", "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["current"] == 1
-    upload_in_parts(node, copy, ROWS[::-1])
+    upload_in_parts(site, copy, ROWS[::-1])
     with pytest.raises(orlop.Changed, match="restore it"):
         list(load(accepting))

@@ -1,4 +1,4 @@
-"""`ais://` for fsspec: its own suite for file systems, and what people open paths with."""
+"""`ais://` for fsspec: its own suite for file systems, and what people open paths with. The user has one folder."""
 
 import contextlib
 import gc
@@ -34,23 +34,39 @@ from lib.orlop import ROOT, Cluster, Node, free_port
 from orlop.fs import OrlopFileSystem
 
 
-@pytest.fixture(scope="session")
-def fs(node):
+@pytest.fixture(scope="module")
+def buckets(shared_site):
+    for name in "fs", "second", "suite":
+        shared_site.folder(name)
+    shared_site.allow("no-bucket")
+
+
+@pytest.fixture
+def fs(site, buckets):
+    return OrlopFileSystem(endpoint=site.url)
+
+
+@pytest.fixture
+def admin_fs(site, buckets):
+    return OrlopFileSystem(**site.options(site.admin))
+
+
+@pytest.fixture
+def bare_fs(node):
+    """For tests that count requests exactly, or put a relay or another node in front of the store."""
     fs = OrlopFileSystem(endpoint=node.url)
-    fs.mkdir("fs")
+    fs.makedirs("fs", exist_ok=True)
     return fs
 
 
 class Fixtures(AbstractFixtures):
-    @pytest.fixture(scope="class")
-    def fs(self, node):
-        fs = OrlopFileSystem(endpoint=node.url)
-        fs.makedirs("suite", exist_ok=True)
+    @pytest.fixture
+    def fs(self, fs):
         return fs
 
     @pytest.fixture
     def fs_path(self):
-        return "suite"
+        return "suite/team"
 
     @pytest.fixture
     def supports_empty_directories(self):
@@ -78,65 +94,65 @@ class TestPipe(AbstractPipeTests, Fixtures):
 
 
 def test_files(fs):
-    with fs.open("fs/dir/a.txt", "wb") as f:
+    with fs.open("fs/team/dir/a.txt", "wb") as f:
         f.write(b"0123456789")
-    with fs.open("fs/dir/a.txt") as f:
+    with fs.open("fs/team/dir/a.txt") as f:
         f.seek(3)
         assert f.read(4) == b"3456"
-    assert fs.cat_file("fs/dir/a.txt", start=-3) == b"789"
-    assert fs.cat_file("fs/dir/a.txt", start=8, end=99) == b"89"
-    with fs.open("fs/dir/a.txt", "ab") as f:
+    assert fs.cat_file("fs/team/dir/a.txt", start=-3) == b"789"
+    assert fs.cat_file("fs/team/dir/a.txt", start=8, end=99) == b"89"
+    with fs.open("fs/team/dir/a.txt", "ab") as f:
         f.write(b"x")
-    assert fs.info("fs/dir/a.txt")["size"] == 11
-    assert fs.ls("fs", detail=False) == ["fs/dir"]
-    assert fs.isdir("fs/dir")
-    assert fs.glob("fs/**/*.txt") == ["fs/dir/a.txt"]
+    assert fs.info("fs/team/dir/a.txt")["size"] == 11
+    assert fs.ls("fs/team", detail=False) == ["fs/team/dir"]
+    assert fs.isdir("fs/team/dir")
+    assert fs.glob("fs/team/**/*.txt") == ["fs/team/dir/a.txt"]
     assert "fs" in fs.ls("", detail=False)
     with pytest.raises(FileExistsError):
-        fs.open("fs/dir/a.txt", "xb")
+        fs.open("fs/team/dir/a.txt", "xb")
     with pytest.raises(FileNotFoundError):
-        fs.ls("fs/nothing")
+        fs.ls("fs/team/nothing")
 
 
 def test_a_file_that_fails_is_not_there(fs):
-    with pytest.raises(RuntimeError), fs.open("fs/half", "wb") as f:
+    with pytest.raises(RuntimeError), fs.open("fs/team/half", "wb") as f:
         f.write(b"begin")
         raise RuntimeError
-    assert not fs.exists("fs/half")
+    assert not fs.exists("fs/team/half")
 
 
-def test_open_by_address(node, fs):
-    with fsspec.open("ais://fs/by-address", "wt", endpoint=node.url) as f:
+def test_open_by_address(site, fs):
+    with fsspec.open("ais://fs/team/by-address", "wt", endpoint=site.url) as f:
         f.write("text")
-    with fsspec.open("ais://fs/by-address", "rt", endpoint=node.url) as f:
+    with fsspec.open("ais://fs/team/by-address", "rt", endpoint=site.url) as f:
         assert f.read() == "text"
 
 
 @pytest.mark.parametrize("mode", ["r+b", "rb+", "r+", "w+b", "a+b", "qb"])
 def test_an_unsupported_mode_is_refused(fs, mode):
-    fs.pipe_file("fs/kept", b"data")
+    fs.pipe_file("fs/team/kept", b"data")
     with pytest.raises(NotImplementedError, match="not supported"):
-        fs.open("fs/kept", mode)
-    assert fs.cat_file("fs/kept") == b"data"
+        fs.open("fs/team/kept", mode)
+    assert fs.cat_file("fs/team/kept") == b"data"
 
 
 @pytest.mark.parametrize(
     "opened",
     [
-        lambda fs: fsspec.core.OpenFile(fs, "fs/whole", "wb"),
-        lambda fs: fsspec.core.OpenFile(fs, "fs/whole", "wt", compression="gzip"),
-        lambda fs: fs.open("fs/whole", "wt"),
-        lambda fs: fs.open("fs/whole", "wb", compression="gzip"),
+        lambda fs: fsspec.core.OpenFile(fs, "fs/team/whole", "wb"),
+        lambda fs: fsspec.core.OpenFile(fs, "fs/team/whole", "wt", compression="gzip"),
+        lambda fs: fs.open("fs/team/whole", "wt"),
+        lambda fs: fs.open("fs/team/whole", "wb", compression="gzip"),
     ],
 )
 def test_an_exception_keeps_the_old_object_through_wrappers(fs, opened):
-    fs.pipe_file("fs/whole", b"old")
+    fs.pipe_file("fs/team/whole", b"old")
     with pytest.raises(RuntimeError), opened(fs) as f:
         f.write("half" if isinstance(f, io.TextIOBase) else b"half")
         raise RuntimeError
     del f
     gc.collect()
-    assert fs.cat_file("fs/whole") == b"old"
+    assert fs.cat_file("fs/team/whole") == b"old"
 
 
 def test_files_are_stored_while_an_exception_is_handled(fs):
@@ -145,10 +161,10 @@ def test_files_are_stored_while_an_exception_is_handled(fs):
         try:
             yield
         except RuntimeError:
-            with fs.open("fs/report", "wt") as report:
+            with fs.open("fs/team/report", "wt") as report:
                 report.write("failed")
 
-    log = fs.open("fs/log", "wb")
+    log = fs.open("fs/team/log", "wb")
     try:
         log.write(b"so far")
         raise KeyboardInterrupt
@@ -156,24 +172,24 @@ def test_files_are_stored_while_an_exception_is_handled(fs):
         log.close()
     with reporting():
         raise RuntimeError
-    assert (fs.cat_file("fs/log"), fs.cat_file("fs/report")) == (b"so far", b"failed")
+    assert (fs.cat_file("fs/team/log"), fs.cat_file("fs/team/report")) == (b"so far", b"failed")
 
 
 def test_transaction(fs):
     with fs.transaction:
-        with fs.open("fs/later", "wb") as f:
+        with fs.open("fs/team/later", "wb") as f:
             f.write(b"1")
-        assert not fs.exists("fs/later")
-    assert fs.cat_file("fs/later") == b"1"
+        assert not fs.exists("fs/team/later")
+    assert fs.cat_file("fs/team/later") == b"1"
 
 
 @pytest.mark.parametrize("checksum", [{}, {"type": "none"}, {"enable_read_range": True}])
 @pytest.mark.parametrize("new", [b"B" * 3000, b"B", None], ids=["same size", "shorter", "deleted"])
-def test_an_open_file_has_one_version(node, fs, checksum, new):
-    bucket = orlop.Bucket("ais://versions", endpoint=node.url).create(checksum=checksum)
+def test_an_open_file_has_one_version(site, fs, checksum, new):
+    bucket = site.folder("versions", checksum=checksum)
     try:
         bucket.put("a", b"A" * 3000)
-        with fs.open("versions/a", cache_type="none") as f:
+        with fs.open("versions/team/a", cache_type="none") as f:
             assert f.read(10) == b"A" * 10
             bucket.delete("a")
             if new:
@@ -181,7 +197,7 @@ def test_an_open_file_has_one_version(node, fs, checksum, new):
             with pytest.raises(orlop.Changed):
                 f.read()
     finally:
-        bucket.destroy()
+        site.destroy(bucket)
 
 
 @pytest.mark.parametrize("call", ["exists", "isfile", "isdir", "find", "glob", "walk", "du"])
@@ -192,13 +208,13 @@ def test_an_error_is_not_an_empty_result(call):
 
 
 def test_find_is_one_listing(fs, monkeypatch):
-    fs.pipe({f"fs/tree/{name}": b"1" for name in ("a", "b/c", "b/d/e", "b/d/f/g", "h/i")})
-    for path in "fs/tree", "fs/tree/b", "fs/none", "no-bucket/x":
+    fs.pipe({f"fs/team/tree/{name}": b"1" for name in ("a", "b/c", "b/d/e", "b/d/f/g", "h/i")})
+    for path in "fs/team/tree", "fs/team/tree/b", "fs/team/none", "no-bucket/team/x":
         for how in itertools.product((None, 1, 2), (False, True)):
             assert fs.find(path, *how) == fsspec.AbstractFileSystem.find(fs, path, *how)
     monkeypatch.setattr(fs, "ls", None)
-    assert len(fs.find("fs/tree")) == 5
-    assert fs.find("fs/tree/a") == ["fs/tree/a"]
+    assert len(fs.find("fs/team/tree")) == 5
+    assert fs.find("fs/team/tree/a") == ["fs/team/tree/a"]
 
 
 def test_unknown_options_are_refused():
@@ -206,15 +222,18 @@ def test_unknown_options_are_refused():
         OrlopFileSystem(endpoint_url="http://127.0.0.1:1")
 
 
-def test_makedirs_creates_only_a_missing_bucket(fs):
-    fs.makedirs("made/a/b", exist_ok=True)
-    assert fs.isdir("made")
+def test_makedirs_creates_only_a_missing_bucket(fs, admin_fs, tmp_path):
+    fs.makedirs("fs/team/a/b", exist_ok=True)
+    admin_fs.makedirs("made/a/b", exist_ok=True)
+    (tmp_path / "a").write_bytes(b"1")
+    admin_fs.put(str(tmp_path), "created/up", recursive=True)
+    assert admin_fs.isdir("made") and admin_fs.du("created") == 1
 
 
-def test_a_cloud_backed_bucket(node, fs):
+def test_a_cloud_backed_bucket(node, bare_fs):
     """The node of the other tests is the cloud."""
-    fs.makedirs("cloud", exist_ok=True)
-    fs.pipe({"cloud/t/a": b"0123456789", "cloud/t/b/c": b"1"})
+    bare_fs.makedirs("cloud", exist_ok=True)
+    bare_fs.pipe({"cloud/t/a": b"0123456789", "cloud/t/b/c": b"1"})
     cloud = {"AWS_ENDPOINT_URL": f"{node.url}/s3", "AWS_ACCESS_KEY_ID": "k", "AWS_SECRET_ACCESS_KEY": "s"}
     with Node(env=cloud) as front:
         subprocess.run([ROOT / "build/release/orlop", "--endpoint", front.url, "config", "set", 'backend={"aws":{}}'], check=True)
@@ -223,7 +242,7 @@ def test_a_cloud_backed_bucket(node, fs):
         with through.open("cloud/t/a", cache_type="none") as f:
             assert (f.read(4), f.read()) == (b"0123", b"456789")
         with through.open("cloud/t/b/c") as f, pytest.raises(orlop.Changed):
-            fs.pipe_file("cloud/t/b/c", b"2")
+            bare_fs.pipe_file("cloud/t/b/c", b"2")
             f.read()
         through.makedirs("cloud/new", exist_ok=True)
         with through.open("cloud/new/d", "wb") as f:
@@ -233,87 +252,86 @@ def test_a_cloud_backed_bucket(node, fs):
         assert list(frozen) == ["t/a", "t/b/c"]
         writer = orlop.torch.storage_writer("s3://cloud/run", endpoint=front.url)
         dcp.save({"w": torch.ones(9)}, storage_writer=writer)
-    assert fs.cat_file("cloud/new/d") == b"written"
-    assert fs.exists("cloud/run/.metadata")
+    assert bare_fs.cat_file("cloud/new/d") == b"written"
+    assert bare_fs.exists("cloud/run/.metadata")
 
 
-@pytest.mark.parametrize("to", ["fs/moved", "second/moved"])
+@pytest.mark.parametrize("to", ["fs/team/moved", "second/team/moved"])
 def test_a_folder_is_moved(fs, to):
-    fs.makedirs("second", exist_ok=True)
-    fs.pipe({"fs/from/a": b"1", "fs/from/b/c": b"2"})
+    fs.pipe({"fs/team/from/a": b"1", "fs/team/from/b/c": b"2"})
     with pytest.raises(FileNotFoundError, match="no-bucket"):
-        fs.cp("fs/from", "no-bucket/x", recursive=True)
-    fs.mv("fs/from", to, recursive=True)
+        fs.cp("fs/team/from", "no-bucket/team/x", recursive=True)
+    fs.mv("fs/team/from", to, recursive=True)
     assert fs.cat(fs.find(to)) == {f"{to}/a": b"1", f"{to}/b/c": b"2"}
-    assert not fs.exists("fs/from")
+    assert not fs.exists("fs/team/from")
 
 
-def test_a_folder_is_removed_with_its_markers(node, fs):
-    wire = node.wire()
+def test_a_folder_is_removed_with_its_markers(site, fs):
+    wire = site.wire()
     for name in "marked/", "marked/empty/", "marked/file":
-        wire.expect(wire.request("PUT", f"/s3/fs/{name}", b""))
+        wire.expect(wire.request("PUT", f"/s3/fs/team/{name}", b""))
     with pytest.raises(IsADirectoryError, match="recursive"):
-        fs.rm("fs/marked")
-    fs.rm("fs/marked", recursive=True)
-    assert not fs.exists("fs/marked")
+        fs.rm("fs/team/marked")
+    fs.rm("fs/team/marked", recursive=True)
+    assert not fs.exists("fs/team/marked")
 
 
 def test_options_of_a_call_are_not_ignored(fs):
-    fs.pipe_file("fs/one", b"1")
+    fs.pipe_file("fs/team/one", b"1")
     for call in fs.open, fs.cat_file:
         with pytest.raises(NotImplementedError, match="version_id"):
-            call("fs/one", version_id="1")
+            call("fs/team/one", version_id="1")
     with pytest.warns(UserWarning, match="ContentType"):
-        fs.open("fs/one", "wb", ContentType="text/plain").close()
+        fs.open("fs/team/one", "wb", ContentType="text/plain").close()
 
 
 def test_only_absent_objects_are_omitted(fs):
-    fs.pipe_file("fs/chunks/0", b"1")
-    mapper = fs.get_mapper("fs/chunks")
+    fs.pipe_file("fs/team/chunks/0", b"1")
+    mapper = fs.get_mapper("fs/team/chunks")
     assert mapper.getitems(["0", "1"], on_error="omit") == {"0": b"1"}
-    assert fs.cat(["fs/chunks/0", "fs/chunks/1"], on_error="omit") == {"fs/chunks/0": b"1"}
+    assert fs.cat(["fs/team/chunks/0", "fs/team/chunks/1"], on_error="omit") == {"fs/team/chunks/0": b"1"}
     mapper.clear()
-    assert not fs.exists("fs/chunks")
+    assert not fs.exists("fs/team/chunks")
     away = OrlopFileSystem(endpoint=[f"http://127.0.0.1:{free_port()}"])
     for call in (
-        lambda: fsspec.FSMap("fs/chunks", away).getitems(["0"], on_error="omit"),
-        lambda: away.cat(["fs/chunks/0"], on_error="omit"),
-        lambda: away.get_mapper("fs/chunks").clear(),
-        lambda: away.get_mapper("fs/chunks").__delitem__("0"),
+        lambda: fsspec.FSMap("fs/team/chunks", away).getitems(["0"], on_error="omit"),
+        lambda: away.cat(["fs/team/chunks/0"], on_error="omit"),
+        lambda: away.get_mapper("fs/team/chunks").clear(),
+        lambda: away.get_mapper("fs/team/chunks").__delitem__("0"),
     ):
         with pytest.raises(orlop.Unreachable):
             call()
-    assert isinstance(away.cat(["fs/chunks/0"], on_error="return")["fs/chunks/0"], orlop.Unreachable)
+    assert isinstance(away.cat(["fs/team/chunks/0"], on_error="return")["fs/team/chunks/0"], orlop.Unreachable)
 
 
 @pytest.mark.parametrize("end,stored", [("pass", b"new"), ("1 / 0", b"old")])
-def test_a_file_that_is_open_when_the_program_ends(node, fs, end, stored):
-    fs.pipe_file("fs/open", b"old")
-    program = f"import orlop.fs; f = orlop.fs.OrlopFileSystem(endpoint='{node.url}').open('fs/open', 'wb'); f.write(b'new'); {end}"
+def test_a_file_that_is_open_when_the_program_ends(site, fs, end, stored):
+    fs.pipe_file("fs/team/open", b"old")
+    program = f"import orlop.fs; f = orlop.fs.OrlopFileSystem(endpoint='{site.url}').open('fs/team/open', 'wb'); f.write(b'new'); {end}"
     subprocess.run([sys.executable, "-c", program], capture_output=True)
-    assert fs.cat_file("fs/open") == stored
+    assert fs.cat_file("fs/team/open") == stored
 
 
 def test_a_move_never_deletes_the_only_copy(fs):
-    files = {"fs/own/a": b"1", "fs/own/b": b"2", "fs/own/sub/a": b"3"}
+    files = {"fs/team/own/a": b"1", "fs/team/own/b": b"2", "fs/team/own/sub/a": b"3"}
     fs.pipe(files)
-    for source, to in ("fs/own/a", "fs/own/"), ("fs/own/a", "ais://fs/own/a"), ("fs/own", "fs"), ("fs/own/*", "fs/own/"):
+    for source, to in ("fs/team/own/a", "fs/team/own/"), ("fs/team/own/a", "ais://fs/team/own/a"), ("fs/team/own", "fs/team"), ("fs/team/own/*", "fs/team/own/"):
         fs.mv(source, to, recursive=True)
-    pair = ["fs/own/a", "fs/own/b"]
-    for source, to in ("fs/own", "fs/own/old"), (pair, pair[::-1]), (["fs/own/a", "fs/own/sub/a"], "fs/flat/"):
+    pair = ["fs/team/own/a", "fs/team/own/b"]
+    for source, to in ("fs/team/own", "fs/team/own/old"), (pair, pair[::-1]), (["fs/team/own/a", "fs/team/own/sub/a"], "fs/team/flat/"):
         with pytest.raises(orlop.Invalid):
             fs.mv(source, to, recursive=True)
     with pytest.raises(IsADirectoryError):
-        fs.mv("fs/own", "fs/other")
-    assert fs.cat("fs/own", recursive=True) == files
-    fs.mv("fs/own", "fs/shallow", recursive=True, maxdepth=1)
-    assert fs.find("fs/own") == ["fs/own/sub/a"]
+        fs.mv("fs/team/own", "fs/team/other")
+    assert fs.cat("fs/team/own", recursive=True) == files
+    fs.mv("fs/team/own", "fs/team/shallow", recursive=True, maxdepth=1)
+    assert fs.find("fs/team/own") == ["fs/team/own/sub/a"]
 
 
 @pytest.mark.parametrize("size", [0, 5, 20 << 20])
 def test_another_writer_is_not_erased(fs: OrlopFileSystem, size: int) -> None:
     for mode, old, error in ("xb", None, FileExistsError), ("ab", None, orlop.Changed), ("ab", b"old", orlop.Changed):
-        path = f"fs/race/{size} {mode} {old is None}"
+        path = f"fs/team/race/{size} {mode} {old is None}"
         if old:
             fs.pipe_file(path, old)
         first, second = fs.open(path, mode), fs.open(path, mode)
@@ -323,7 +341,7 @@ def test_another_writer_is_not_erased(fs: OrlopFileSystem, size: int) -> None:
         with pytest.raises(error):
             second.close()
         assert fs.cat_file(path) == (old + b"1" * size + b"!" if old else b"1" * size)
-    fs.rm("fs/race", recursive=True)
+    fs.rm("fs/team/race", recursive=True)
 
 
 @pytest.fixture
@@ -353,9 +371,9 @@ def test_a_move_spares_a_later_write(own_node: Node, count: int) -> None:
 
 
 @pytest.mark.parametrize("restricted", [False, True])
-def test_a_move_between_two_names_of_a_bucket(node: Node, fs: OrlopFileSystem, restricted: bool) -> None:
+def test_a_move_between_two_names_of_a_bucket(node: Node, bare_fs: OrlopFileSystem, restricted: bool) -> None:
     stored = {"fs/twice/x": b"outer", "fs/twice/twice/x": b"inner"}
-    fs.pipe(stored)
+    bare_fs.pipe(stored)
     cloud = {"AWS_ENDPOINT_URL": f"{node.url}/s3", "AWS_ACCESS_KEY_ID": "k", "AWS_SECRET_ACCESS_KEY": "s"}
     with Node(env=cloud) as front:
         for words in 'config set backend={"aws":{}}', "bucket create ais://one ais://two -p backend_bck=s3://fs":
@@ -366,10 +384,10 @@ def test_a_move_between_two_names_of_a_bucket(node: Node, fs: OrlopFileSystem, r
         for source, to in ("one/twice/x", "two/twice/x"), chain:
             with pytest.raises(orlop.Invalid, match="same bucket"):
                 through.mv(source, to)
-            assert fs.cat("fs/twice", recursive=True) == stored
+            assert bare_fs.cat("fs/twice", recursive=True) == stored
         through.mv("one/twice/x", "two/twice/y")
-    assert fs.find("fs/twice") == ["fs/twice/twice/x", "fs/twice/y"]
-    fs.rm("fs/twice", recursive=True)
+    assert bare_fs.find("fs/twice") == ["fs/twice/twice/x", "fs/twice/y"]
+    bare_fs.rm("fs/twice", recursive=True)
 
 
 def test_a_late_writer_is_not_erased(own_node: Node) -> None:
@@ -387,90 +405,86 @@ def test_a_late_writer_is_not_erased(own_node: Node) -> None:
         assert fs.cat(["one/o", "one/p"]) == {"one/o": b"theirs+", "one/p": b"+"}
 
 
-def test_markers_are_folders(node, fs, tmp_path):
-    wire = node.wire()
+def test_markers_are_folders(site, fs, tmp_path):
+    wire = site.wire()
     for name in "m/", "m/empty/", "m/sub/", "m/sub/file":
-        wire.expect(wire.request("PUT", f"/s3/fs/{name}", b""))
-    fs.mv("fs/m", "fs/n", recursive=True)
-    assert not fs.exists("fs/m")
-    assert fs.ls("fs/n", detail=False) == ["fs/n/empty", "fs/n/sub"]
-    assert fs.isdir("fs/n/empty/") and fs.ls("fs/n/empty") == []
-    assert fs.find("fs/n") == list(fs.cat("fs/n", recursive=True)) == ["fs/n/sub/file"]
-    fs.get("fs/n", str(tmp_path), recursive=True)
+        wire.expect(wire.request("PUT", f"/s3/fs/team/{name}", b""))
+    fs.mv("fs/team/m", "fs/team/n", recursive=True)
+    assert not fs.exists("fs/team/m")
+    assert fs.ls("fs/team/n", detail=False) == ["fs/team/n/empty", "fs/team/n/sub"]
+    assert fs.isdir("fs/team/n/empty/") and fs.ls("fs/team/n/empty") == []
+    assert fs.find("fs/team/n") == list(fs.cat("fs/team/n", recursive=True)) == ["fs/team/n/sub/file"]
+    fs.get("fs/team/n", str(tmp_path), recursive=True)
     assert (tmp_path / "n/empty").is_dir() and (tmp_path / "n/sub/file").is_file()
-    fs.get_mapper("fs/n").clear()
-    assert not fs.exists("fs/n")
+    fs.get_mapper("fs/team/n").clear()
+    assert not fs.exists("fs/team/n")
 
 
-@pytest.fixture
-def requests(node):
-    """Counts the node's requests so far."""
-
-    def count():
-        text = node.wire().request("GET", "/metrics")[2].decode()
-        return sum(map(int, re.findall(r"^orlop_http_requests_total\S* (\d+)$", text, re.M)))
-
-    return count
+def requests(*nodes):
+    """Counts the requests so far. One that is redirected counts twice."""
+    text = "".join(node.wire().request("GET", "/metrics")[2].decode() for node in nodes)
+    return sum(map(int, re.findall(r"^orlop_http_requests_total\S* (\d+)$", text, re.M)))
 
 
-def test_glob_and_du_agree_with_fsspec(node, fs, monkeypatch):
+def test_glob_and_du_agree_with_fsspec(site, fs, admin_fs, monkeypatch):
     names = "a", "ab", "ab/c", "abc/d/e", "ac/", "ad", "ad/x", "b/ab", "b/c", ".h", "..h/x"
-    wire = node.wire()
+    wire = site.wire()
     for name in names:
-        wire.expect(wire.request("PUT", f"/s3/fs/glob/{name}", b"" if name in ("ac/", "ad") else name.encode()))
+        wire.expect(wire.request("PUT", f"/s3/fs/team/glob/{name}", b"" if name in ("ac/", "ad") else name.encode()))
     patterns = "a*", "ab*", "ac*", "b*", "a*/", "a?", "a[bc]*", "a*/*", "ab*/**", "*b", "b/a*", "a/x*", "z*", "z*/*", "ab", ".*", "..*"
-    for pattern in "fs/gl*", "fs/~*", "fs/gl*/a*", "no-bucket/a*", "f*/glob", *(f"ais://fs/glob/{p}" for p in patterns):
+    for pattern in "fs/team/gl*", "fs/team/~*", "fs/team/gl*/a*", "no-bucket/team/a*", *(f"ais://fs/team/glob/{p}" for p in patterns):
         for how in {}, {"withdirs": False}, {"maxdepth": 1}, {"detail": True}:
             assert fs.glob(pattern, **how) == fsspec.AbstractFileSystem.glob(fs, pattern, **how), (pattern, how)
-    for path in "fs/glob", "fs/glob/a", "fs/glob/b", "fs/none":
+    assert admin_fs.glob("f*/team/glob") == fsspec.AbstractFileSystem.glob(admin_fs, "f*/team/glob") == ["fs/team/glob"]
+    for path in "fs/team/glob", "fs/team/glob/a", "fs/team/glob/b", "fs/team/none":
         for how in itertools.product((False, True), (None, 1, 2), (False, True)):
             assert fs.du(path, *how) == fsspec.AbstractFileSystem.du(fs, path, *how), (path, how)
     listed, listing = [], orlop.fs._listing
     monkeypatch.setattr(orlop.fs, "_listing", lambda b, prefix, **how: listed.append(prefix) or listing(b, prefix, **how))
-    assert fs.glob("fs/glob/b/a*") == list(fs.cat("fs/glob/b/a*")) == ["fs/glob/b/ab"]
-    assert listed == ["glob/b/a"] * 2
+    assert fs.glob("fs/team/glob/b/a*") == list(fs.cat("fs/team/glob/b/a*")) == ["fs/team/glob/b/ab"]
+    assert listed == ["team/glob/b/a"] * 2
 
 
-def test_put_and_get_of_a_folder(fs, requests, tmp_path, monkeypatch):
+def test_put_and_get_of_a_folder(site, fs, tmp_path, monkeypatch):
     monkeypatch.setattr(orlop.fs, "_WHOLE", 2 << 20)
     monkeypatch.setattr(orlop.fs, "_ONE_STREAM", 2 << 20)
     files = {f"{i % 5}/{i}": b"%d" % i for i in range(50)} | {f"m{i}": bytes([i]) * (i << 19) for i in range(6)}
     for name, data in files.items():
         (tmp_path / "up" / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / "up" / name).write_bytes(data)
-    before, sent, received = requests(), fsspec.Callback(), fsspec.Callback()
-    fs.put(str(tmp_path / "up"), "created/up", recursive=True, callback=sent)
-    assert fs.du("created/up") == sum(map(len, files.values()))
-    assert requests() - before < len(files) + 20
-    assert fs.sizes([f"created/up/{name}" for name in files]) == list(map(len, files.values()))
-    fs.get("created/up", str(tmp_path / "down"), recursive=True, callback=received)
+    before, sent, received = requests(*site.members), fsspec.Callback(), fsspec.Callback()
+    fs.put(str(tmp_path / "up"), "second/team/created/up", recursive=True, callback=sent)
+    assert fs.du("second/team/created/up") == sum(map(len, files.values()))
+    assert requests(*site.members) - before < 2 * len(files) + 20
+    assert fs.sizes([f"second/team/created/up/{name}" for name in files]) == list(map(len, files.values()))
+    fs.get("second/team/created/up", str(tmp_path / "down"), recursive=True, callback=received)
     assert {name: (tmp_path / "down" / name).read_bytes() for name in files} == files
     assert sent.value == sent.size == received.value == received.size == len(files) + 6
-    fs.put([str(tmp_path / "up/m5"), str(tmp_path / "up/0/0")], ["created/last"] * 2)
-    fs.get(["created/last", "created/up/m3"], [str(tmp_path / "last")] * 2)
-    assert fs.cat("created/last") == b"0" and (tmp_path / "last").read_bytes() == files["m3"]
+    fs.put([str(tmp_path / "up/m5"), str(tmp_path / "up/0/0")], ["second/team/created/last"] * 2)
+    fs.get(["second/team/created/last", "second/team/created/up/m3"], [str(tmp_path / "last")] * 2)
+    assert fs.cat("second/team/created/last") == b"0" and (tmp_path / "last").read_bytes() == files["m3"]
     with contextlib.suppress(KeyError), fs.transaction:
-        fs.put(str(tmp_path / "up/0"), "created/never", recursive=True)
+        fs.put(str(tmp_path / "up/0"), "second/team/created/never", recursive=True)
         raise KeyError
-    assert not fs.exists("created/never")
-    fs.rm("created", recursive=True)
+    assert not fs.exists("second/team/created/never")
+    fs.rm("second/team/created", recursive=True)
 
 
 @pytest.mark.parametrize("mode", ["r", "rb"])
-def test_lines_take_few_requests(fs, requests, mode):
+def test_lines_take_few_requests(node, bare_fs, mode):
     lines = [b"x" * (i % 3000) + b"\n" for i in range(2500)] + [b"no end"]
-    fs.pipe("fs/lines", b"".join(lines))
-    before = requests()
-    with fs.open("fs/lines", mode) as file:
+    bare_fs.pipe("fs/lines", b"".join(lines))
+    before = requests(node)
+    with bare_fs.open("fs/lines", mode) as file:
         assert [line if mode == "rb" else line.encode() for line in file] == lines
-    assert requests() - before <= 9
+    assert requests(node) - before <= 9
 
 
 @pytest.mark.parametrize("options", [{}, {"block_size": 100}, {"cache_type": "bytes"}])
 def test_a_line_can_be_limited(fs, options):
-    fs.pipe("fs/limited", data := b"".join(b"x" * n + b"\n" for n in (0, 1, 5, 2040, 5000, 3)) + b"end")
+    fs.pipe("fs/team/limited", data := b"".join(b"x" * n + b"\n" for n in (0, 1, 5, 2040, 5000, 3)) + b"end")
     for sizes in [1, 0, 4, 2049], [-1, 2, None], [3000]:
-        with fs.open("fs/limited", **options) as file, io.BytesIO(data) as reference:
+        with fs.open("fs/team/limited", **options) as file, io.BytesIO(data) as reference:
             assert [file.readline(n) for n in sizes * 12] == [reference.readline(n) for n in sizes * 12]
             file.seek(len(data) + 5)
             assert file.readline(9) == b"" and file.tell() == len(data) + 5
@@ -478,68 +492,68 @@ def test_a_line_can_be_limited(fs, options):
 
 @pytest.mark.parametrize("options", [{}, {"cache_type": "none"}])
 def test_a_pickled_file_keeps_its_version_and_position(fs, options):
-    fs.pipe("fs/pickled", b"0123456789")
-    with fs.open("fs/pickled", **options) as file:
+    fs.pipe("fs/team/pickled", b"0123456789")
+    with fs.open("fs/team/pickled", **options) as file:
         file.read(3)
         pickled = pickle.dumps(file)
     assert pickle.loads(pickled).read() == b"3456789"
-    fs.pipe("fs/pickled", b"abcdefghij")
+    fs.pipe("fs/team/pickled", b"abcdefghij")
     with pytest.raises(orlop.Changed):
         pickle.loads(pickled).read()
 
 
-def test_a_large_file_is_streamed(fs, requests, tmp_path, monkeypatch):
+def test_a_large_file_is_streamed(node, bare_fs, tmp_path, monkeypatch):
     (tmp_path / "up").write_bytes(data := random.randbytes(40 << 20))
     monkeypatch.delattr(orlop.fs, "_Writer")  # which would copy the file first
     sent, received = fsspec.Callback(), fsspec.Callback()
-    fs.put_file(tmp_path / "up", "fs/streamed/large", callback=sent)
-    before = requests()
-    fs.get_file("fs/streamed/large", down := tmp_path / "new/down", callback=received)
-    assert requests() - before <= 3 and down.read_bytes() == data
+    bare_fs.put_file(tmp_path / "up", "fs/streamed/large", callback=sent)
+    before = requests(node)
+    bare_fs.get_file("fs/streamed/large", down := tmp_path / "new/down", callback=received)
+    assert requests(node) - before <= 3 and down.read_bytes() == data
     assert sent.size == sent.value == received.size == received.value == len(data)
     with pytest.raises(FileNotFoundError):
-        fs.get_file("fs/streamed/missing", down)
+        bare_fs.get_file("fs/streamed/missing", down)
     assert down.stat().st_size == len(data)
     with pytest.raises(OSError, match="No space"):
-        fs.get_file("fs/streamed/large", "/dev/full")
-    fs.get_file("fs/streamed", tmp_path / "folder")
-    fs.pipe({"fs/streamed": b"", "fs/streamed/empty": b""})
-    fs.get_file("fs/streamed", tmp_path / "beside")
-    fs.get_file("fs/streamed/empty", down)
+        bare_fs.get_file("fs/streamed/large", "/dev/full")
+    bare_fs.get_file("fs/streamed", tmp_path / "folder")
+    bare_fs.pipe({"fs/streamed": b"", "fs/streamed/empty": b""})
+    bare_fs.get_file("fs/streamed", tmp_path / "beside")
+    bare_fs.get_file("fs/streamed/empty", down)
     assert (tmp_path / "folder").is_dir() and (tmp_path / "beside").is_dir() and down.read_bytes() == b""
-    fs.rm("fs/streamed", recursive=True)
+    bare_fs.rm("fs/streamed", recursive=True)
 
 
-def test_a_range_takes_one_request(node, fs):
-    fs.pipe("fs/range", data := b"0123456789")
-    fs.pipe("fs/no-range", b"")
+def test_a_range_takes_one_request(node, bare_fs):
+    bare_fs.pipe("fs/range", data := b"0123456789")
+    bare_fs.pipe("fs/no-range", b"")
     with relayed(node.port) as (url, events):  # The node counts a request only after its response.
         through, seen = OrlopFileSystem(endpoint=url), []
         events += [(b" /v1/objects/", "before", lambda: seen.append(1))] * 9
         assert [through.cat_file("fs/range", *span) for span in ((None, 2), (3, 5), (8, 99))] == [data[:2], data[3:5], data[8:]]
         events.clear()
     assert len(seen) == 3
-    assert fs.cat_file("fs/range", 10, 12) == fs.cat_file("fs/no-range", 0, 5) == b""
+    assert bare_fs.cat_file("fs/range", 10, 12) == bare_fs.cat_file("fs/no-range", 0, 5) == b""
     with pytest.raises(FileNotFoundError):
-        fs.cat_file("fs/no-such-range", 1, 2)
+        bare_fs.cat_file("fs/no-such-range", 1, 2)
 
 
-def test_bulk_calls_take_few_requests(fs, requests, tmp_path):
-    files = {f"fs/bulk/<{i}&": b"%05d" % i for i in range(100)}
+def test_bulk_calls_take_few_requests(site, fs, tmp_path):
+    files = {f"fs/team/bulk/<{i}&": b"%05d" % i for i in range(100)}
     fs.pipe(files)
     ranges = list(itertools.product((None, 0, 2, 5, 9, -2), (None, 0, 3, 99, -1)))
     for start, end in ranges:
-        assert fs.cat_ranges(["fs/bulk/<12&"], start, end) == [b"00012"[start:end]]
-    listed = fs.ls("fs/bulk")[0]
+        assert fs.cat_ranges(["fs/team/bulk/<12&"], start, end) == [b"00012"[start:end]]
+    listed = fs.ls("fs/team/bulk")[0]
     assert listed["mtime"] == fs.info(listed["name"])["mtime"] == fs.modified(listed["name"]).timestamp()
-    before = requests()
+    before = requests(*site.members)
     assert fs.cat(list(files)) == files
     assert fs.cat_ranges(list(files), 3, 5) == [data[3:] for data in files.values()]
-    fs.get("fs/bulk", str(tmp_path), recursive=True)
-    fs.rm("fs/bulk", recursive=True)
-    assert 0 < requests() - before < 40
-    assert {f"fs/bulk/{p.name}": p.read_bytes() for p in (tmp_path / "bulk").iterdir()} == files
-    assert not fs.exists("fs/bulk")
+    fs.get("fs/team/bulk", str(tmp_path), recursive=True)
+    fs.rm("fs/team/bulk", recursive=True)
+    assert 0 < requests(*site.members) - before < 40
+    assert {f"fs/team/bulk/{p.name}": p.read_bytes() for p in (tmp_path / "bulk").iterdir()} == files
+    assert not fs.exists("fs/team/bulk")
 
 
 def test_sign():

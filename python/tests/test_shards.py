@@ -5,9 +5,12 @@ import io
 import tarfile
 import zipfile
 
+import in_a_folder
 import pytest
 
 from orlop import shards
+
+bucket = in_a_folder.bucket
 
 
 def archive(files, mode="w", form=tarfile.PAX_FORMAT, mtime=0):
@@ -89,7 +92,7 @@ def test_no_archives(bucket):
     for content, why in ((b"", "empty"), (b"text " * 200, "damaged"), (zstd, "zstd")):
         bucket.put("x.tar", content)
         with pytest.raises(tarfile.ReadError, match=f"{bucket.uri}/x.tar: .*{why}"):
-            list(shards.samples(bucket, "x.tar"))
+            list(shards.samples(bucket.whole, "team/x.tar"))
 
 
 def test_names():
@@ -108,9 +111,9 @@ def test_samples(bucket, mode):
             for ending in ("jpg", "CLS")
         ]
         bucket.put(f"t-{s:03d}.tar", archive([("README", b"no sample"), *files], mode))
-    found = list(shards.samples(bucket, "t-{000..004}.tar"))
+    found = list(shards.samples(bucket.whole, "team/t-{000..004}.tar"))
     assert [x["__key__"] for x in found] == [f"d/{s}-{i}" for s in range(5) for i in range(10)]
     assert bytes(found[13]["jpg"]) == b"1 3 jpg"
     assert bytes(found[13]["cls"]) == b"1 3 CLS"
     assert found[13]["__url__"] == f"{bucket.uri}/t-001.tar"
-    assert len(list(shards.samples(bucket, bucket.names(), ahead=1))) == 50
+    assert len(list(shards.samples(bucket.whole, bucket.whole.names("team/"), ahead=1))) == 50

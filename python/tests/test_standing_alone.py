@@ -4,16 +4,18 @@ import json
 import os
 import pickle
 import shutil
+import subprocess
 import threading
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy
 import pytest
 from corpora import frozen, jsonl, keep_versions, npy, parquet, rows, tar
-from test_copies import ROWS, command, node, upload_in_parts  # noqa: F401 (node is a cluster of three)
+from test_copies import ROWS, upload_in_parts
 
 import orlop
-from lib.orlop import Node, scratch
+from lib.orlop import BINARY, Cluster, Node, scratch
 from orlop.__main__ import main
 from orlop._changes import _copying
 from orlop._client import _streams
@@ -33,6 +35,20 @@ FILES = {
 
 
 @pytest.fixture(scope="module")
+def node():
+    """The first of three nodes, which replaces the single node of the other tests."""
+    root = scratch("orlop-python-")
+    with Cluster(proxies=1, targets=3, mountpaths=1, root=root, faults=False) as cluster:
+        first = cluster.proxies[0]
+        yield SimpleNamespace(url=f"http://127.0.0.1:{first.port}", wire=first.wire)
+    shutil.rmtree(root)
+
+
+def command(node, *words):
+    subprocess.run([Path(BINARY).with_name("orlop"), "--endpoint", node.url, *map(str, words)], check=True)
+
+
+@pytest.fixture(scope="module")
 def other_site():
     root = scratch("orlop-python-")
     (keys := root / "keys").touch(0o600)
@@ -43,7 +59,7 @@ def other_site():
 
 
 @pytest.fixture(params=["this cluster", "another cluster"])
-def archive(request, node, other_site, bucket):  # noqa: F811
+def archive(request, node, other_site, bucket):
     site = node if request.param == "this cluster" else other_site
     return orlop.Bucket(f"{bucket.uri}-archive", endpoint=site.url).create()
 
@@ -91,7 +107,7 @@ def manifest(bucket):
 
 
 @pytest.mark.parametrize("unit", [*FILES, "manifest"])
-def test_a_copy_needs_no_original(node, bucket, archive, unit, tmp_path, capsys):  # noqa: F811
+def test_a_copy_needs_no_original(node, bucket, archive, unit, tmp_path, capsys):
     keep_versions(node, bucket)
     original, other = manifest(bucket) if unit == "manifest" else (frozen(bucket, unit, FILES[unit]), None)
     expected = seen_by_a_job(original)
@@ -116,7 +132,7 @@ def test_a_copy_needs_no_original(node, bucket, archive, unit, tmp_path, capsys)
     assert main(["check", last.uri, "--endpoint", node.url]) == 0
 
 
-def test_a_file_without_a_checksum_is_verified(node, bucket, archive, monkeypatch):  # noqa: F811
+def test_a_file_without_a_checksum_is_verified(node, bucket, archive, monkeypatch):
     monkeypatch.setattr(_streams, "PART", 30_000)
     upload_in_parts(node, bucket, ROWS)
     original = frozen(bucket, "lines", {})
@@ -129,7 +145,7 @@ def test_a_file_without_a_checksum_is_verified(node, bucket, archive, monkeypatc
     assert list(load(f"{archive.uri}/v1/f.frozen", **archive._options)) == ROWS
 
 
-def test_a_second_run_sends_what_is_missing(node, bucket, archive, capsys):  # noqa: F811
+def test_a_second_run_sends_what_is_missing(node, bucket, archive, capsys):
     original = frozen(bucket, "objects", FILES["objects"])
     words = ["copy", original.uri, f"{archive.uri}/v1/", "--endpoint", node.url, "--to-endpoint", archive._options["endpoint"], "--json"]
     bucket.put(original[29], b"replaced")
@@ -148,7 +164,7 @@ def test_a_second_run_sends_what_is_missing(node, bucket, archive, capsys):  # n
 
 
 @pytest.mark.parametrize("is_replaced", [False, True])
-def test_an_object_that_appears_meanwhile_is_kept(node, bucket, archive, is_replaced, monkeypatch):  # noqa: F811
+def test_an_object_that_appears_meanwhile_is_kept(node, bucket, archive, is_replaced, monkeypatch):
     keep_versions(node, bucket)
     original, send = frozen(bucket, "objects", {"a": b"frozen"}), _copying._Copier._send
     if is_replaced:
@@ -165,7 +181,7 @@ def test_an_object_that_appears_meanwhile_is_kept(node, bucket, archive, is_repl
     assert list(map(bytes, original.copy(f"{archive.uri}/equal", **archive._options).read())) == [b"frozen"]
 
 
-def test_a_source_that_is_replaced_meanwhile(node, bucket, archive, monkeypatch):  # noqa: F811
+def test_a_source_that_is_replaced_meanwhile(node, bucket, archive, monkeypatch):
     keep_versions(node, bucket)
     original, send = frozen(bucket, "objects", {"a": b"frozen"}), _copying._Copier._send
 
@@ -197,7 +213,7 @@ def test_earlier_versions_stay_encrypted(other_site, bucket, algorithm, default)
             assert (headers.get(header), data) == (default or algorithm, name.encode())
 
 
-def test_a_moved_folder_reads_its_own_objects(node, bucket):  # noqa: F811
+def test_a_moved_folder_reads_its_own_objects(node, bucket):
     expected = seen_by_a_job(original := frozen(bucket, "objects", FILES["objects"]))
     original.copy(f"{bucket.uri}/v1")
     bucket.copy("v1/f.frozen", "alias.frozen")
@@ -206,7 +222,7 @@ def test_a_moved_folder_reads_its_own_objects(node, bucket):  # noqa: F811
     assert seen_by_a_job(orlop.Frozen(f"{bucket.uri}/moved/f.frozen", endpoint=node.url)) == expected
 
 
-def test_what_cannot_stand_alone_is_refused(node, bucket):  # noqa: F811
+def test_what_cannot_stand_alone_is_refused(node, bucket):
     table = frozen(bucket, "lines", {"m.jsonl": jsonl([{"image": "cat.jpg"}])}, "sets/f")
     with pytest.raises(orlop.Invalid, match="cat.jpg"):
         table.copy(f"{bucket.uri}/v1")
@@ -242,7 +258,7 @@ def files_in(folder):
     return {str(path.relative_to(folder)): path.read_bytes() for path in Path(folder).rglob("*") if path.is_file()}
 
 
-def test_readers_never_get_a_mixed_model(node, bucket, tmp_path):  # noqa: F811
+def test_readers_never_get_a_mixed_model(node, bucket, tmp_path):
     digests = [frozen(bucket, "objects", model(n), f"v{n}").digest for n in range(3)]
     bucket.copy("v0.frozen", "prod.frozen")
     loaded, has_ended = [], threading.Event()
@@ -266,7 +282,7 @@ def test_readers_never_get_a_mixed_model(node, bucket, tmp_path):  # noqa: F811
     assert loaded and all(files == whole[name] for name, files in loaded)
 
 
-def test_a_download_has_only_the_frozen_data(node, bucket, tmp_path):  # noqa: F811
+def test_a_download_has_only_the_frozen_data(node, bucket, tmp_path):
     published = frozen(bucket, "objects", model(1))
     copy = published.copy(f"{bucket.uri}/kept")
     Path(folder := download(published, tmp_path), "config.json").write_bytes(b"edited")
@@ -282,7 +298,7 @@ def test_a_download_has_only_the_frozen_data(node, bucket, tmp_path):  # noqa: F
 
 
 @pytest.mark.parametrize("unit", [*FILES, "manifest"])
-def test_samples_resume_on_a_copy_and_after_a_restore(node, other_site, bucket, unit, tmp_path):  # noqa: F811
+def test_samples_resume_on_a_copy_and_after_a_restore(node, other_site, bucket, unit, tmp_path):
     from orlop.torch import Samples  # which imports PyTorch
 
     def job(data):
