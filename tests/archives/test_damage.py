@@ -10,6 +10,7 @@ import zipfile
 
 import pytest
 
+pytestmark = pytest.mark.same_user
 PICTURE = random.Random(1).randbytes(59000)
 # The padding after the end marker crosses 64 KiB, so the last block of compressed data holds only zeros.
 FILES = {"0.jpg": PICTURE, "1.jpg": PICTURE[::-1][:3000]}

@@ -66,10 +66,19 @@ def bucket(admin):
     return name
 
 
+@functools.cache
+def _same_user(admin, fixture):
+    return admin.add_user("--bucket=none=rw")
+
+
 @pytest.fixture
-def user(admin, bucket):
+def user(request, admin, bucket):
     """An ordinary user, who may read and write `bucket`."""
-    return admin.add_user(f"--bucket={bucket}=rw")
+    if not request.node.get_closest_marker("same_user"):
+        return admin.add_user(f"--bucket={bucket}=rw")
+    account = _same_user(admin, "user")
+    admin.orlop("role", "set", account.name, f"--bucket={bucket}=rw")
+    return account
 
 
 @pytest.fixture
@@ -78,17 +87,12 @@ def colleague(admin, bucket):
     return admin.add_user(f"--bucket={bucket}=rw")
 
 
-@functools.cache
-def _same_user(admin):
-    return admin.add_folder_user("none", "team/")
-
-
 @pytest.fixture
 def folder_user(request, admin, bucket):
     """An ordinary user, who may read and write one folder of `bucket`, and has no right on the rest."""
     if not request.node.get_closest_marker("same_user"):
         return admin.add_folder_user(bucket, "team/")
-    admin.give_folder(account := _same_user(admin), bucket)
+    admin.give_folder(account := _same_user(admin, "folder_user"), bucket)
     return account
 
 
@@ -105,7 +109,7 @@ def seed():
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "own_cluster(**options): the test gets a cluster of its own")
-    config.addinivalue_line("markers", "same_user: the test leaves folder_user unchanged, so it can share that account with others")
+    config.addinivalue_line("markers", "same_user: the test shares the accounts of user and folder_user with others, and does not change them")
 
 
 @pytest.hookimpl(wrapper=True)
