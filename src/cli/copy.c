@@ -851,8 +851,10 @@ static bool lacks_scheme(const struct cli *c, const char *to)
 {
         struct cli_uri u;
         bool cached;
-        return strchr(to, '/') && !orlop_uri_parse(to, &u.bucket, u.object, NULL) && access(u.bucket.name, F_OK) != 0 &&
-               !client_folder_is_cached(c->h, &u.bucket, u.object, &cached, NULL);
+        if (!strchr(to, '/') || orlop_uri_parse(to, &u.bucket, u.object, NULL) || access(u.bucket.name, F_OK) == 0)
+                return false;
+        enum orlop_code code = client_folder_is_cached(c->h, &u.bucket, u.object, &cached, NULL);
+        return !code || (code == ORLOP_DENIED && cli__sees_bucket(c, u.bucket));
 }
 
 static void warn_if_given(const struct cli_args *a, const char *option, const char *where)

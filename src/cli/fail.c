@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/guard.h"
 #include "cli/hosts.h"
 #include "cli/priv.h"
 #include "cli/suggest.h"
@@ -242,7 +243,8 @@ static bool hint_own_namesake(const struct cli *c, const char *uri)
         if (!str_starts(str_of(uri), STR("s3://")) || orlop_uri_parse(uri, &u.bucket, u.object, NULL))
                 return false;
         str_copy(u.bucket.provider, sizeof(u.bucket.provider), STR("ais"));
-        if (orlop_bucket_props(c->h, &u.bucket, &props, NULL))
+        enum orlop_code code = orlop_bucket_props(c->h, &u.bucket, &props, NULL);
+        if (code && !(code == ORLOP_DENIED && cli__sees_bucket(c, u.bucket)))
                 return false;
         cli__error("hint: did you mean ais://%s? S3 clients call that bucket s3://%s, but here s3:// means a bucket in a cloud",
                    u.bucket.name, u.bucket.name);
