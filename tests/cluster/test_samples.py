@@ -3,11 +3,10 @@
 import pathlib
 import random
 import re
-from collections.abc import Callable
-
-from lib.orlop import until
+import time
 
 SIZE = 110 << 10
+BACKGROUND_TASKS_PER_S = 30  # of all nodes; the renewals of grants are 12
 
 
 def samples(count: int, size: int = SIZE) -> dict[str, bytes]:
@@ -50,19 +49,15 @@ def test_uploads_keep_their_connections(admin, folder_user, bucket, tmp_path):
 
 
 def test_the_data_travels_with_the_update(admin, folder_user, bucket):
-    """A PUT is one task at the owner and one at each holder. Staging adds one at each holder. Background calls are
-    tasks too, so the cheapest of several runs counts."""
-    def tasks(work: Callable[[], object]) -> int:
-        before = total(admin, "orlop_worker_tasks_total")
-        work()
-        return total(admin, "orlop_worker_tasks_total") - before
-
-    objects = {size: random.randbytes(size) for size in (32769, SIZE, 256 << 10)}
-    until("a quiet moment", lambda: tasks(lambda: None) == len(admin.cluster.members))  # for the metrics
+    """A PUT is one task at the owner and one at each holder, and its redirect may be another. Staging adds one at each
+    holder. Background calls are tasks too, so the limit grows with the time that the PUTs take."""
+    objects = {f"team/{i}": random.randbytes((32769, SIZE, 256 << 10)[i % 3]) for i in range(45)}
+    began, before = time.monotonic(), total(admin, "orlop_worker_tasks_total")
     with folder_user.wire() as w:
-        owned = (name for name in map("team/{}".format, range(200)) if locate(w, bucket, name)[0] == 204)
-        for data, name in zip(objects.values(), owned):
-            until("a PUT with two calls", lambda: tasks(lambda: w.expect(w.put(bucket, name, data))) <= 2 * len(admin.cluster.members) + 1)
+        for name, data in objects.items():
+            w.expect(w.put(bucket, name, data))
+    tasks = total(admin, "orlop_worker_tasks_total") - before
+    assert tasks <= 4 * len(objects) + 10 + BACKGROUND_TASKS_PER_S * (time.monotonic() - began)
     for member in admin.cluster.members:
         stored = b"".join(path.read_bytes() for disk in member.dirs for path in disk.glob("orlop/content/*/*"))
         assert all(data in stored for data in objects.values()), "a holder has no file"
