@@ -18,7 +18,7 @@ struct move {
         struct obj_cond same;
         struct buf text, chunks, small;
         bool may_group;  /* the caller holds no key's lock during store__move_all() */
-        bool is_grouped; /* its file is not copied yet: `small` has the data */
+        bool is_grouped; /* the file is not copied yet: `small` has the data */
 };
 /* Reads the record, and copies its files or reads them for a group. After a success, store__move_all() must follow. */
 MUST_CHECK struct err *store__move_prepare(struct move *m);
