@@ -9,26 +9,24 @@ import struct
 import subprocess
 import sys
 
+import in_a_folder
 import pytest
 import torch
 from corpora import keep_versions, tar
 from torch.utils.data import DataLoader
 
 import orlop
-from lib.orlop import Node
 from orlop._client import _streams
 from orlop.torch import Objects, Samples
 
-
-@pytest.fixture(autouse=True)
-def endpoint(node, monkeypatch):
-    monkeypatch.setenv("ORLOP_ENDPOINT", node.url)
+bucket = in_a_folder.bucket
 
 
 def freeze_objects(bucket):
     contents = {f"train/{name}": name.encode() * 3 for name in ("a", "b c", "b c&d", "é")}
     for name, data in contents.items():
         bucket.put(name, data)
+    contents = {f"team/{name}": data for name, data in contents.items()}
     return contents, orlop.freeze(f"{bucket.uri}/train", f"{bucket.uri}/v1.frozen")
 
 
@@ -37,21 +35,21 @@ def read(data):
 
 
 @pytest.mark.parametrize("checksum", ["xxhash2", "xxhash", "md5", "none"])
-def test_new_objects_are_not_in_it(checksum):
-    bucket = orlop.Bucket(f"ais://frozen-{checksum}").create(checksum={"type": checksum})
+def test_new_objects_are_not_in_it(site, checksum):
+    bucket = site.folder(f"frozen-{checksum}", checksum={"type": checksum})
     contents, frozen = freeze_objects(bucket)
     bucket.put("train/later", b"x")
     assert list(frozen) == list(pickle.loads(pickle.dumps(frozen))) == sorted(contents)
     assert read(frozen.uri) == contents
-    assert Objects(frozen)[-1] == contents["train/é"]
-    assert len(Samples(bucket)) == 5  # the list is no sample
+    assert Objects(frozen)[-1] == contents["team/train/é"]
+    assert len(Samples(bucket.uri)) == 5  # the list is no sample
 
 
 @pytest.mark.parametrize("versions", [False, True])
 @pytest.mark.parametrize("change", ["put", "delete"])
-def test_a_changed_object(node, bucket, versions, change):
+def test_a_changed_object(site, bucket, versions, change):
     if versions:
-        keep_versions(node, bucket)
+        keep_versions(site, bucket)
     contents, frozen = freeze_objects(bucket)
     for _ in range(2):
         bucket.put("train/b c", b"123456789")
@@ -59,14 +57,14 @@ def test_a_changed_object(node, bucket, versions, change):
         bucket.delete("train/b c")
     if versions:
         assert read(frozen) == contents
-        assert Objects(frozen)[1] == contents["train/b c"]
+        assert Objects(frozen)[1] == contents["team/train/b c"]
         return
     for attempt in (lambda: read(frozen), lambda: Objects(frozen)[1]):
         with pytest.raises(orlop.Changed, match="train/b c"):
             attempt()
     bad = []
     list(Samples(frozen, skip_bad=lambda name, _: bad.append(name)))
-    assert bad == ["train/b c"]
+    assert bad == ["team/train/b c"]
 
 
 def test_a_resume_checks_the_list(bucket):
@@ -81,8 +79,8 @@ def test_a_resume_checks_the_list(bucket):
         Samples(frozen.uri).load_state_dict(state)
 
 
-def test_webdataset_samples(node, bucket):
-    keep_versions(node, bucket)
+def test_webdataset_samples(site, bucket):
+    keep_versions(site, bucket)
     for shard in range(3):
         numbers = range(10 * shard, 10 * shard + 10)
         files = {
@@ -147,13 +145,13 @@ def test_command(bucket):
     assert failed.returncode == 3 and "no samples" in failed.stderr
 
 
-def test_it_is_read_without_pytorch(node, bucket):
-    keep_versions(node, bucket)
+def test_it_is_read_without_pytorch(site, bucket):
+    keep_versions(site, bucket)
     contents, frozen = freeze_objects(bucket)
     bucket.put("train/a", b"new")
     assert {s.name: bytes(s) for s in frozen.read()} == contents
-    assert [s.name for s in frozen.read([-1, 0])] == ["train/é", "train/a"]
-    for call in bucket.epoch, bucket.get_many:
+    assert [s.name for s in frozen.read([-1, 0])] == ["team/train/é", "team/train/a"]
+    for call in bucket.whole.epoch, bucket.whole.get_many:
         with pytest.raises(orlop.Invalid, match="Frozen.read"):
             call(frozen)
 
@@ -177,36 +175,31 @@ def test_a_cache_that_cannot_be_written(bucket, monkeypatch):
 def test_a_folder_of_shards_with_other_files(bucket, caplog):
     bucket.put("w/0.tar", tar({"a.jpg": b"1"}))
     bucket.put("w/0_stats.json", b"{}")
-    assert list(orlop.freeze(f"{bucket.uri}/w", f"{bucket.uri}/w.frozen", unit="samples")) == [("w/0.tar", "a")]
+    assert list(orlop.freeze(f"{bucket.uri}/w", f"{bucket.uri}/w.frozen", unit="samples")) == [("team/w/0.tar", "a")]
     assert "0_stats.json" in caplog.text
     with pytest.raises(orlop.NotFound, match="freeze the shards"):
         Samples(f"{bucket.uri}/w/{{0..0}}.tar")
 
 
-def test_an_encrypted_bucket(tmp_path, monkeypatch):
+def test_an_encrypted_bucket(site, monkeypatch):
     """The listing must have the checksum of the plaintext, and a range that of the same version."""
     monkeypatch.setattr(_streams, "PART", 1 << 20)
-    keys = tmp_path / "keys"
-    keys.touch(0o600)
-    keys.write_text("ab" * 32)
     rule = "<Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule>"
-    with Node(args=["--s3-seal-keys", keys]) as node:
-        monkeypatch.setenv("ORLOP_ENDPOINT", node.url)
-        bucket, wire = orlop.Bucket("ais://secret").create(), node.wire()
-        keep_versions(node, bucket)
-        document = f"<ServerSideEncryptionConfiguration>{rule}</ServerSideEncryptionConfiguration>"
-        wire.expect(wire.request("PUT", "/s3/secret?encryption", document.encode()))
-        state = torch.rand(700_000)
-        orlop.torch.save(state, "ais://secret/train/m.pt")
-        assert torch.equal(orlop.torch.load("ais://secret/train/m.pt"), state)
-        contents, frozen = freeze_objects(bucket)
-        contents["train/m.pt"] = bucket.get("train/m.pt")
-        bucket.put("train/a", b"new")
-        assert read(frozen) == contents
+    bucket, wire = site.folder("secret"), site.wire()
+    keep_versions(site, bucket)
+    document = f"<ServerSideEncryptionConfiguration>{rule}</ServerSideEncryptionConfiguration>"
+    wire.expect(wire.request("PUT", "/s3/secret?encryption", document.encode()))
+    state = torch.rand(700_000)
+    orlop.torch.save(state, "ais://secret/team/train/m.pt")
+    assert torch.equal(orlop.torch.load("ais://secret/team/train/m.pt"), state)
+    contents, frozen = freeze_objects(bucket)
+    contents["team/train/m.pt"] = bucket.get("train/m.pt")
+    bucket.put("train/a", b"new")
+    assert read(frozen) == contents
 
 
 def test_the_members_of_a_sample_need_not_be_neighbours(bucket):
     bucket.put("s.tar", tar({f"{n}.{e}": b"%d" % n for e in ("jpg", "cls") for n in range(3)}))
     frozen = orlop.freeze(bucket.uri, f"{bucket.uri}/s.frozen", unit="samples")
-    for samples in frozen.read(), orlop.shards.samples(bucket, "s.tar"):
+    for samples in frozen.read(), orlop.shards.samples(bucket.whole, "team/s.tar"):
         assert [bytes(s["jpg"]) + bytes(s["cls"]) for s in samples] == [b"00", b"11", b"22"]
