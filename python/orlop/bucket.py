@@ -360,13 +360,13 @@ def looks_like_address(path: object) -> bool:
     return bool(found) and scheme.isalnum()
 
 
-def check_address(where: object) -> None:
-    """Refuses local paths, and addresses that pathlib has shortened."""
+def check_address(where: object, needs_scheme: bool = False) -> None:
+    """Refuses local paths, and addresses that pathlib has shortened. Without a scheme, "a/b" can be a path or a bucket's object."""
     if not isinstance(where, (str, os.PathLike)):
         raise TypeError(f"an address is a string such as ais://runs/llm, not {type(where).__name__}")
     if looks_like_address(where) and "://" not in (text := str(where)):
         raise Invalid(f"{text} has only one slash after its scheme, as pathlib leaves it: pass the string {text.replace(':/', '://', 1)!r}")
-    if not isinstance(where, str) or where.startswith(("/", "./", "../", "~")):
+    if not isinstance(where, str) or where.startswith(("/", "./", "../", "~")) or (needs_scheme and "://" not in where):
         raise Invalid(f"{where} is a local path; expected an address in a bucket, such as ais://runs/llm")
 
 

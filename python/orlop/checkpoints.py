@@ -47,9 +47,9 @@ def newest(where: str, *archives: str, ignore: str | Iterable[str] = (), **optio
     each of them, and for other possible checkpoints if they were written later than the result.
 
     It raises Invalid instead of returning None if a folder has a whole file such as `checkpoint.pt` or `weights/last.pt`, at any
-    depth outside the folders that have a step, because a job that starts again would overwrite that file. It also raises if an
-    address is such a file. `ignore` names files and folders that are no checkpoints, relative to each folder. It takes
-    patterns such as `"pretrained"` or `"data/*.pt"`.
+    depth outside the folders that have a step, because a job that starts again would overwrite that file. So does a whole
+    folder further down, such as `checkpoints/step-500/`. It also raises if an address is such a file. `ignore` names files and
+    folders that are no checkpoints, relative to each folder. It takes patterns such as `"pretrained"` or `"data/*.pt"`.
 
     If an earlier folder has a checkpoint, an unavailable archive gives a warning, and the default of `patience` and `timeout`
     is 15 seconds there. Otherwise it raises its error."""
@@ -58,10 +58,12 @@ def newest(where: str, *archives: str, ignore: str | Iterable[str] = (), **optio
         return address
     for place in where, *archives:
         bucket, prefix = _locate_folder(place, options)
-        if name := next(_whole_files(bucket, prefix, ignored), None):
+        if path := next(_whole_files(bucket, prefix, ignored), None):
+            name = path.rstrip("/")
             file = f"{bucket.uri}/{prefix}{name}"
             folder, _, base = file.rpartition("/")
-            remedy = f"pass {folder} to newest()" if "/" in name and Save(base, 0, "", "").has_checkpoint_name else _saves.renaming(name)
+            is_chosen_there = path.endswith("/") or Save(base, 0, "", "").has_checkpoint_name
+            remedy = f"pass {folder} to newest()" if "/" in name and is_chosen_there else _saves.renaming(name)
             raise Invalid(
                 f"newest() finds no checkpoint with a step and a known extension, but {file} may be a checkpoint, and a job that "
                 f"starts again could overwrite it. To resume from that file, load it by its address, or {remedy}. "
@@ -114,7 +116,7 @@ def download(where: str | SampleList, to: str | os.PathLike[str], **options: Any
         return str(_published.download(where._with_options(options) if options else where, Path(to)))
     if not where:
         raise Invalid("there is no checkpoint to download: newest() returns None until the job has saved one, so check its result")
-    check_address(where)
+    check_address(where, needs_scheme=True)
     bucket, name = locate_object(where.rstrip("/"), options)
     if name.endswith(SUFFIX) and name in bucket:
         return str(_published.download(_published.opened(bucket, name), Path(to)))
@@ -144,9 +146,7 @@ def _download_file(bucket: Bucket, name: str, path: Path) -> None:
 
 
 def _locate_folder(where: str, options: dict[str, Any]) -> tuple[Bucket, str]:
-    check_address(where)
-    if "://" not in where:
-        raise Invalid(f"{where} is a local path; expected a folder in a bucket, such as ais://runs/llm")
+    check_address(where, needs_scheme=True)
     return locate(where.rstrip("/") + "/", options)
 
 
@@ -198,12 +198,13 @@ def _listed(bucket: Bucket, prefix: str) -> list[Save]:
 
 
 def _whole_files(bucket: Bucket, prefix: str, ignored: Container[str]) -> Iterator[str]:
-    """The paths of the whole files that are named like checkpoints, outside the folders that have a step."""
+    """The paths of whole checkpoint folders, and of whole files that are named like checkpoints, outside the folders that have a step."""
     for page in _saves.pages(bucket, prefix):
         names = {save.name for save in page}
         for save in sorted(page, key=lambda save: save.written, reverse=True):
-            if _saves.may_be_overwritten(save.name) and save.name not in ignored and _flaw(bucket, prefix, save, names) is None:
-                yield save.name
+            at_risk = _saves.folder_at_risk(save.name) or (save if _saves.may_be_overwritten(save.name) else None)
+            if at_risk and at_risk.name not in ignored and _flaw(bucket, prefix, at_risk, names) is None:
+                yield at_risk.name
 
 
 def _choose(bucket: Bucket, prefix: str, to_beat: Save | None, ignored: Container[str]) -> Save | None:

@@ -33,7 +33,7 @@ from ._loader._reading import Reading
 from ._saving import _dcp, _weights
 from ._sets import _skipping
 from ._sets._source import Source, copy_out
-from .bucket import AHEAD_BYTES, Bucket, Name, locate, locate_object
+from .bucket import AHEAD_BYTES, Bucket, Name, check_address, locate, locate_object
 from .frozen import Frozen, _source_of
 
 if TYPE_CHECKING:
@@ -457,6 +457,7 @@ class Objects(_Data, Dataset[Any]):
 
 def save(state: Any, where: str, **options: Any) -> None:
     """torch.save() to "ais://bucket/name", streamed in parallel parts. The object appears as a whole or not at all."""
+    check_address(where, needs_scheme=True)
     bucket, name = locate_object(where, options)
     _streams.upload(bucket, name, lambda file: torch.save(state, file))
 
@@ -468,6 +469,7 @@ def load(where: str, *, weights_only: bool = True, map_location: Any = None, **o
     that `map_location` names, by default the CPU. For a GPU, they pass through a few pinned buffers, so the host's memory does
     not grow with the model. In a folder, the model is `model.safetensors`, else the files that its `*.safetensors.index.json`
     names, else all `*.safetensors`. It raises Invalid if one of them is missing or truncated, or if two have the same tensor."""
+    check_address(where, needs_scheme=True)
     return _weights.load(*locate(where, options), weights_only, map_location)
 
 

@@ -363,6 +363,7 @@ ELSEWHERE = {
     "name it after its step": "test_remedies.py::test_renaming_a_checkpoint",
     "pass {} to newest()": "test_remedies.py::test_checkpoints",
     "differs from the model's file": "test_remedies.py::test_models",
+    "remove it from that folder": "../../tests/folders/test_models.py::test_a_folder_with_a_stray_file_is_not_verified",
     "lists other files than": "test_remedies.py::test_models",
 }
 # Following these requires a package index, a cloud, or several processes that fail in a certain way.
@@ -373,7 +374,7 @@ def test_every_remedy_has_a_case():
     """If this fails for a new message, add a call of follow() with a part of its text that no other message has."""
     for test in ELSEWHERE.values():
         file, _, name = test.partition("::")
-        assert f"def {name}(" in Path(__file__).with_name(file).read_text(), test
+        assert f"def {name}(" in (Path(__file__).parent / file).read_text(), test
     texts, listed = remedies.stated(), [*WARNINGS, *ELSEWHERE, *NOT_FOLLOWED]
     patterns = [*(case[2] for case in FREEZING), *map(re.escape, remedies.followed() + listed)]
     matches = ([text for text in texts if re.fullmatch(pattern, text)] or [text for text in texts if re.search(pattern, text)] for pattern in patterns)

@@ -275,14 +275,25 @@ def test_an_address_never_becomes_a_local_folder(run, tmp_path, monkeypatch):
     shortened = pathlib.Path(run) / "step-1"
     calls = (ot.storage_writer, ot.storage_reader, ot.load, newest, mark, lambda where: ot.save(1, where),
              lambda where: download(where, "out"), lambda where: ot.storage_writer(run).reset(where))
-    for call, where in itertools.product(calls, [shortened, str(shortened), tmp_path, str(tmp_path), "./step-1"]):
+    for call, where in itertools.product(calls, [shortened, str(shortened), tmp_path, str(tmp_path), "./step-1", "checkpoints/step-1"]):
         with pytest.raises(orlop.Invalid, match=f"'{run}/step-1'" if "ais:" in str(where) else "is a local path"):
             call(where)
-    save("dcp", make_state(), run.removeprefix("ais://") + "/step-1")
+    save("dcp", make_state(), f"{run}/step-1")
     for to in shortened, run:
         with pytest.raises(orlop.Invalid, match="is an address"):
             download(newest(run), to)
     assert not os.listdir()
+
+
+@pytest.mark.parametrize("folder", ["checkpoints/step-500", "checkpoints/last"])
+def test_newest_does_not_overlook_a_distributed_checkpoint_further_down(run, folder):
+    save("dcp", {"a": torch.ones(2)}, f"{run}/step-9/model")  # a part of an unfinished checkpoint
+    assert newest(run) is None
+    save("dcp", {"a": torch.ones(2)}, f"{run}/{folder}")
+    with pytest.raises(orlop.Invalid, match=f"pass {run}/checkpoints to newest.*ignore=\\['{folder}'\\]"):
+        newest(run)
+    assert newest(f"{run}/checkpoints") == f"{run}/{folder}"
+    assert newest(run, ignore=pathlib.Path(folder)) is None
 
 
 def test_safetensors(run, reads):

@@ -125,6 +125,37 @@ def test_no_file_is_replaced_and_the_printed_command_switches_back(team):
     assert team.stored() == both
 
 
+def test_swapped_arguments_replace_no_version(team):
+    first = team.publish(1)["version"]
+    team.publish(2)
+    assert "is a version of a model" in run("publish", team.name, first, status=2)[1]
+    team.publish(first)
+    assert files_in(team.download()) == model(1)
+
+
+@pytest.mark.parametrize("is_stored", [False, True])
+def test_a_file_that_is_added_meanwhile_stops_the_switch(team, monkeypatch, is_stored):
+    def add(files):
+        return team.store("export", files) if is_stored else write(team.root / "export", files)
+
+    team.publish(1)
+    source, late, original = add(model(2)), {"model-2.safetensors": b"late"}, _publishing._add
+    with monkeypatch.context() as patch:
+        patch.setattr(_publishing, "_add", lambda *words: add(late) and original(*words))
+        assert "model-2.safetensors was changed" in run("publish", source, team.name, status=1)[1]
+    assert files_in(team.download()) == model(1)
+    team.publish(source)
+    assert files_in(team.download()) == model(2) | late
+
+
+def test_a_folder_with_a_stray_file_is_not_verified(team):
+    team.publish(1)
+    folder = write(team.download(), {"adapter_config.json": b"{}", ".cache/a": b"", "__pycache__/a.pyc": b""})
+    assert "adapter_config.json is not a file of the published model" in run("download", team.name, team.disk, status=1)[1]
+    (folder / "adapter_config.json").rename(team.root / "adapter_config.json")
+    assert team.download() == folder
+
+
 def test_a_stored_folder_is_copied(team):
     files = {**model(1), "train/events": b"1", "test/events": b"2", "train_results.json": b"3", "eval_results.json": b"4"}
     source = team.store("export", files)

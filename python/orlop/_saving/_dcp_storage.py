@@ -25,7 +25,7 @@ from torch.futures import Future
 
 from .._client import _streams
 from .._client._limits import Pool
-from ..bucket import _OPTIONS, locate
+from ..bucket import _OPTIONS, check_address, locate
 from ..checkpoints import _MARKER
 from ..errors import Changed, NotFound
 from ._dcp_reading import Loading
@@ -57,6 +57,7 @@ class _Folder(FileSystemBase):
 
     def init_path(self, path: Any) -> str:
         """PyTorch calls it with a `checkpoint_id`, which replaces the address."""
+        check_address(path, needs_scheme=True)
         self.bucket, name = locate(path, self._options)
         self.prefix = name.rstrip("/") + "/" if name else ""
         self.address = f"{self.bucket.uri}/{self.prefix}".rstrip("/")

@@ -138,6 +138,14 @@ class _Download:
                 log.info("downloading %s/%s%s", bucket.uri, self._prefix, name)
                 _objects.find(bucket, self._prefix + name, partial(self._fetch, path, checksum), self._frozen.uri)
 
+    def refuse_other_files(self) -> None:
+        """A loader would take a stray adapter_config.json for a part of the model. Hidden files and Python's caches do no harm."""
+        for path in sorted(self._folder.rglob("*")):
+            name = path.relative_to(self._folder)
+            is_harmless = any(part.startswith(".") or part == "__pycache__" for part in name.parts)
+            if name.as_posix() not in self._files and not is_harmless and not path.is_dir():
+                raise Exists(f"{path} is not a file of the published model: remove it from that folder")
+
     def run(self) -> Path:
         _replacing.remove_abandoned(self._to)
         self._read_records()
@@ -199,7 +207,9 @@ def follow(bucket: Bucket, name: str, to: Path, keep: int | None, progress: Prog
     if (link := to / CURRENT).exists() and not link.is_symlink():
         raise Exists(f"{link} is not a symbolic link, so it cannot point at the model: move it away, or choose another directory")
     with _locked(to, fcntl.LOCK_EX):  # The name is read within it, so that a slow process cannot bring back an earlier version.
-        folder = _Download(opened(bucket, name), to, progress).run()
+        work = _Download(opened(bucket, name), to, progress)
+        work.refuse_other_files()
+        folder = work.run()
         if has_changed := (previous := _target(link)) != folder.name:
             if previous:
                 _point(to / _PREVIOUS, previous)

@@ -29,6 +29,7 @@ from ._published import Progress, check_paths, checksum_of, contents, local_chec
 _THREADS = 4
 _METHOD = 3  # as freeze() gives to objects
 _SHOWN_FOLDERS = 5
+_VERSIONS = ".versions"
 Files = dict[str, int]  # the checksum of each name in a model's folder
 
 
@@ -47,6 +48,7 @@ class Result(NamedTuple):
 class _Model(NamedTuple):
     files: Files
     store: Callable[[Rooted, str], object]  # writes one of the files into a folder, unless it exists
+    check: Callable[[], object] = lambda: None  # raises Changed if the source is no longer as it was listed
 
 
 class _Counted(io.FileIO):
@@ -63,13 +65,13 @@ def _raise(error: OSError) -> None:
     raise error
 
 
-def _local_sizes(folder: Path) -> Iterator[tuple[str, int]]:
-    """Links to files are followed, because a snapshot in Hugging Face's cache consists of them."""
+def _local_files(folder: Path) -> Iterator[tuple[str, tuple[int, int]]]:
+    """Each name with its size and its time. Links to files are followed, because a snapshot in Hugging Face's cache consists of them."""
     for parent, _, names in folder.walk(on_error=_raise):
         for path in map(parent.joinpath, names):
             if not stat.S_ISREG((status := path.stat()).st_mode):
                 raise Invalid(f"{path} is a link to a folder or a special file, which cannot be published: replace it with a copy, or remove it")
-            yield path.relative_to(folder).as_posix(), status.st_size
+            yield path.relative_to(folder).as_posix(), (status.st_size, status.st_mtime_ns)
 
 
 def _amount(sizes: dict[str, int]) -> str:
@@ -105,10 +107,21 @@ def _stored_checksum(version: Version, progress: Progress) -> int:
     return checksum_of(_objects.pieces(version), progress) if stated is None else stated
 
 
+def _changed(path: object) -> Changed:
+    return Changed(f"{path} was changed during its upload: publish the folder again when nothing writes to it")
+
+
+def _require_same(folder: object, before: dict[str, Any], after: dict[str, Any]) -> None:
+    """A trainer that is still writing its shards must not have half of them published."""
+    if differing := before.items() ^ after.items():
+        raise _changed(f"{folder}/{min(name for name, _ in differing)}")
+
+
 def _local(folder: Path, say: Callable[[str], object], progress: Progress) -> _Model:
     if not folder.is_dir():
         raise NotFound(f"{folder} is not a folder: name the folder that has the model's files")
-    if not (sizes := dict(_local_sizes(folder))):
+    listed = dict(_local_files(folder))
+    if not (sizes := {name: size for name, (size, _) in listed.items()}):
         raise NotFound(f"{folder} has no files to publish")
     say(f"uploading {_amount(sizes)}")
     with Pool(_THREADS) as pool:
@@ -118,9 +131,9 @@ def _local(folder: Path, say: Callable[[str], object], progress: Progress) -> _M
         is_own = _put_new(to.whole, to.root + name, partial(_Counted, folder / name, progress))
         if is_own and _stored_checksum(Version(to, name), progress) != files[name]:
             to.whole.delete(to.root + name, missing_ok=True)
-            raise Changed(f"{folder / name} was changed during its upload: publish the folder again when nothing writes to it")
+            raise _changed(folder / name)
 
-    return _Model(files, store)
+    return _Model(files, store, lambda: _require_same(folder, listed, dict(_local_files(folder))))
 
 
 def _encoded(bucket: Bucket, folder: str, files: Files) -> tuple[bytes, bytes]:
@@ -136,14 +149,18 @@ def _frozen(frozen: SampleList) -> _Model:
 
 
 def _stored(bucket: Bucket, folder: str, say: Callable[[str], object], progress: Progress) -> _Model:
-    entries = (e for e in bucket.list(folder) if not e.name.endswith("/") and not is_frozen(bucket, e.name))
-    if not (sizes := {e.name[len(folder) :]: e.size for e in entries}):
+    def entries() -> dict[str, int]:
+        found = (e for e in bucket.list(folder) if not e.name.endswith("/") and not is_frozen(bucket, e.name))
+        return {e.name[len(folder) :]: e.size for e in found}
+
+    if not (sizes := entries()):
         raise NotFound(f"{bucket.uri}/{folder} has no files to publish")
     check_paths(f"{bucket.uri}/{folder}", sizes)
     say(f"copying {_amount(sizes)}")
     with Pool(_THREADS) as pool:
         files = dict(zip(sizes, pool.map(lambda name: _stored_checksum(Version(bucket, folder + name), progress), sizes)))
-    return _frozen(SampleList._unstored(bucket, folder, *_encoded(bucket, folder, files)))
+    model = _frozen(SampleList._unstored(bucket, folder, *_encoded(bucket, folder, files)))
+    return model._replace(check=lambda: _require_same(f"{bucket.uri}/{folder}".rstrip("/"), sizes, entries()))
 
 
 def _model(source: str, home: Bucket, versions: str, say: Callable[[str], object], progress: Progress) -> _Model:
@@ -198,12 +215,15 @@ def publish(source: str, where: str, say: Callable[[str], object], progress: Pro
     if "://" not in where or not where.endswith(SUFFIX):
         raise Invalid(f"the name of a model must be an object that ends in {SUFFIX}, such as ais://models/chat/prod{SUFFIX}, not {where}")
     home, name = locate(where, options)
+    if name.rpartition("/")[0].endswith(_VERSIONS):
+        raise Invalid(f"{where} is a version of a model, which is never replaced. The name, such as prod{SUFFIX}, is the second argument")
     _published(home, name)  # Fails before the upload.
-    versions = name.removesuffix(SUFFIX) + ".versions/"
+    versions = name.removesuffix(SUFFIX) + _VERSIONS + "/"
     model = _model(source, home, versions, say, progress)
     to = Rooted(home, f"{versions}{_version_of(model.files)}/")
     with Pool(_THREADS, thread_name_prefix="orlop-publish") as pool:
         added = list(pool.map(partial(_add, model, to, progress), model.files))
+    model.check()
     data = b"".join(_encoded(home, to.root, model.files))
     _put_new(home, listed := to.root[:-1] + SUFFIX, partial(io.BytesIO, data))
     if contents(version := opened(home, listed))[1] != model.files:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass
@@ -85,7 +86,7 @@ class Ignored:
     """The paths that match one of the patterns, or are in a folder that does."""
 
     def __init__(self, patterns: str | Iterable[str]) -> None:
-        self.patterns = [pattern.strip("/") for pattern in ([patterns] if isinstance(patterns, str) else patterns)]
+        self.patterns = [os.fspath(pattern).strip("/") for pattern in (patterns if isinstance(patterns, Iterable) and not isinstance(patterns, str) else [patterns])]
 
     def __contains__(self, path: object) -> bool:
         paths = accumulate(str(path).rstrip("/").split("/"), "{}/{}".format) if self.patterns else ()
@@ -196,6 +197,14 @@ def may_be_overwritten(path: str) -> bool:
     *folders, name = path.lower().split("/")
     is_named = is_named_like_checkpoint(name) or (_is_model_file(name) and bool(_CHECKPOINT_FOLDER.search(path.lower())))
     return is_named and not any(map(_has_step, folders))
+
+
+def folder_at_risk(path: str) -> Save | None:
+    """The checkpoint whose last file this is, if it lies deeper than newest() looks, and in no other folder that has a step."""
+    *folders, name = path.split("/")
+    if name not in (".metadata", ".complete") or len(folders) < 2 or any(_has_step(folder.lower()) for folder in folders[:-1]):
+        return None
+    return Save(path.removesuffix(name), 0, "", "")
 
 
 def pages(bucket: Bucket, prefix: str) -> Iterator[list[Save]]:
