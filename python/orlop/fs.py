@@ -985,8 +985,11 @@ class _Writer(SpooledTemporaryFile):  # type: ignore[type-arg]
             super().close()
 
     def _copy_to(self, file: Any) -> None:
-        self.seek(0)
-        shutil.copyfileobj(self, file, 1 << 20)
+        if isinstance(self._file, io.BytesIO):
+            file.write(self._file.getvalue())
+        else:
+            self.seek(0)
+            shutil.copyfileobj(self, file, 1 << 20)
 
     def discard(self) -> None:
         """Nothing is stored."""

@@ -31,6 +31,7 @@ from lib.cluster import Cluster
 from lib.fixtures import Account
 from lib.node import PATIENCE
 from orlop._client import _streams
+from orlop._saving import _weights
 from orlop.checkpoints import download, mark, newest
 
 PART = 1 << 18
@@ -124,6 +125,26 @@ def test_neither_a_temporary_file_nor_a_copy(run, kind):
     assert_same(loaded, state)
     size = state["large"].nbytes
     assert saving < size * (1.6 if kind == "lightning" else 0.5) and loading < size / 2  # Lightning has a buffer of its own.
+
+
+def test_only_data_that_cannot_change_is_sent_from_its_place(run, monkeypatch):
+    send, sources = _streams._Parts._send_part, {}
+
+    def note_and_send(self, number, data):
+        sources[number] = type(data.obj)
+        send(self, number, data)
+
+    def write(file):
+        for piece in data, (reused := bytearray(data)), data:
+            file.write(piece)
+        reused[:] = bytes(len(data))
+
+    monkeypatch.setattr(_streams._Parts, "_send_part", note_and_send)
+    save("lightning", make_state(), f"{run}/1")
+    assert [sources.pop(number) for number in sorted(sources)] == [bytes] * 9 + [bytearray]
+    bucket, name, data = orlop.Bucket("ais://runs"), run.removeprefix("ais://runs/") + "/2", os.urandom(2 * PART + 5)
+    _streams.upload(bucket, name, write)
+    assert bucket.get(name) == 3 * data and [number for number in sorted(sources) if sources[number] is bytes] == [1, 2, 6]
 
 
 @pytest.mark.parametrize("options", [{"thread_count": 3}, {"single_file_per_rank": False}, {"sync_files": True, "timeout": 30}])
@@ -308,6 +329,12 @@ def test_safetensors(run, reads):
     assert ot.load(f"{run}/weights", map_location="meta")["large"].is_meta
     ot.save(state, f"{run}/misnamed.safetensors")
     assert_same(ot.load(f"{run}/misnamed.safetensors"), state)
+
+
+def test_large_tensors_reach_the_cpu_without_a_copy(run, monkeypatch):
+    put(run, safetensors.torch.save(state := {str(n): torch.rand(n * PART // 16) for n in range(1, 7)}))
+    monkeypatch.setattr(_weights, "_scatter", lambda *_: pytest.fail("a buffer was used"))
+    assert_same(ot.load(run), state)
 
 
 def test_a_model_is_whole_or_refused(run):

@@ -135,17 +135,25 @@ class _Parts:
         while rest and self.error is None:
             size = PART << self._parts // _PARTS_PER_SIZE
             n = min(len(rest), size - self._filled)
-            if self._filled + n <= len(self._part):  # unlike a bytearray, a view copies only once
-                memoryview(self._part)[self._filled : self._filled + n] = rest[:n]
-            else:
-                del self._part[self._filled :]
-                self._part += rest[:n]
-            self._filled += n
-            rest = rest[n:]
-            if self._filled == size:
+            piece, rest = rest[:n], rest[n:]
+            if n < size or type(data) is not bytes:  # Other data may change as soon as this call returns.
+                piece = self._gather(piece)
+            if len(piece) == size:
                 with self._noting_errors():
-                    self._send()
+                    self._send(piece)
+            else:
+                piece.release()
         return length
+
+    def _gather(self, piece: memoryview) -> memoryview:
+        """Copies the piece to the end of the current part, and returns all of that part."""
+        start, self._filled = self._filled, self._filled + len(piece)
+        if self._filled <= len(self._part):  # unlike a bytearray, a view copies only once
+            memoryview(self._part)[start : self._filled] = piece
+        else:
+            del self._part[start:]
+            self._part += piece
+        return memoryview(self._part)[: self._filled]
 
     def tell(self) -> int:
         return self._written
@@ -169,11 +177,10 @@ class _Parts:
             raise
         self.begun = True
 
-    def _send(self) -> None:
+    def _send(self, data: memoryview) -> None:
         if not self.begun:
             self._begin()
         self._parts += 1
-        data = memoryview(self._part)[: self._filled]
         sent = self._pool.submit(self._send_part, self._parts, data)
         self._sending.append((sent, self._part))
         self._part, self._filled = bytearray(), 0
@@ -193,7 +200,7 @@ class _Parts:
             return
         with self._noting_errors():
             if self._filled:
-                self._send()
+                self._send(memoryview(self._part)[: self._filled])
             for sent, _ in self._sending:
                 sent.result()
             self._core.upload_complete(self._upload, self._parts)

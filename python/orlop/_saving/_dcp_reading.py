@@ -141,7 +141,8 @@ class Loading:
 
         def reads() -> Iterator[Read]:
             for items in files.values():
-                for start, stop, some in runs((item.start, item.stop, item) for item in items if not item.is_large):
+                small = ((item.start, item.stop, item) for item in items if not item.is_large)
+                for start, stop, some in runs(small, _streams.PART):
                     yield Read(some[0].version, start, stop - start, partial(self._deliver_run, some, start))
             for item in large:
                 if layout := layouts.get(id(item)):

@@ -29,11 +29,11 @@ def memory_of(data: torch.Tensor) -> memoryview:
     return memoryview((ctypes.c_char * data.nbytes).from_address(data.data_ptr())).cast("B")
 
 
-def runs[T](ranges: Iterable[tuple[int, int, T]]) -> Iterator[tuple[int, int, list[T]]]:
-    """Joins sorted ranges (start, stop, value) that touch or overlap, up to one part."""
+def runs[T](ranges: Iterable[tuple[int, int, T]], most: int) -> Iterator[tuple[int, int, list[T]]]:
+    """Joins sorted ranges (start, stop, value) that touch or overlap, up to `most` bytes."""
     first, last, values = 0, 0, list[T]()
     for start, stop, value in ranges:
-        if values and (start > last or stop - first > _streams.PART):
+        if values and (start > last or stop - first > most):
             yield first, last, values
             values = []
         first, last = (first, max(last, stop)) if values else (start, stop)

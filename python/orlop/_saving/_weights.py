@@ -87,8 +87,10 @@ def _load_tensors(files: list[tuple[Version, list[Stored]]], device: torch.devic
                     yield tensor.start + at, tensor.start + at + len(piece), piece
 
     def reads() -> Iterator[Read]:
+        # On the CPU, joined pieces need a copy that a single piece does not, so only small ones are joined.
+        most = _streams.PART // 16 if device.type == "cpu" else _streams.PART
         for version, tensors in files:
-            for start, stop, some in runs(pieces(version, tensors)):
+            for start, stop, some in runs(pieces(version, tensors), most):
                 if len(some) == 1 and some[0].is_cpu:
                     yield Read(version, start, stop - start, into=some[0])
                 else:
