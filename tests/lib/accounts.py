@@ -23,7 +23,7 @@ numbers = itertools.count(1)  # for the names of users and buckets
 
 
 class FolderWire(Follower):
-    """Its calls on objects, and names(), take and return the names below a folder."""
+    """The calls on objects, and names(), take and return the names below a folder."""
 
     folder = ""
 
