@@ -368,6 +368,9 @@ int cli__run_mountpath_change(struct cli *c, const struct cli_args *a)
                         cli__done(c, a->pos[0], changes[i].done);
                 if (code == CLI_CONNECTION && leaves)
                         cli__error("hint: after a timeout, the target goes on moving the disk's objects; repeat this command until it succeeds");
+                if (!code && cli_has(a, "anew"))
+                        cli__say(c, "objects that only the former disk at this path had are now lost; if that disk still works, "
+                                    "\"orlop mountpath recover\" restores them\n");
                 if (!code && give_up)
                         cli__say(c, "the target's log names the objects that were declared lost: orlop log\n");
         }

@@ -15,6 +15,7 @@
 #include "cli/profile.h"
 #include "cli/replication.h"
 #include "cli/run/run.h"
+#include "store/only_copy.h"
 
 #define VERSION_ID_OPTION { 0, "version-id", "ID", "a version of the object instead of the current one", CLI_NOTHING }
 #define BYPASS_OPTION { 0, "bypass-governance", NULL, "override retention in governance mode", CLI_NOTHING }
@@ -115,7 +116,7 @@ static const struct cli_option enable_options[] = { OPT_NODE, OPT_OUTDATED, { 0 
 static const struct cli_option attach_options[] = {
         OPT_NODE,
         OPT_OUTDATED,
-        { 0, "anew", NULL, "attach as an empty disk; existing data is moved to orlop/old-SECONDS", CLI_NOTHING },
+        { 0, "anew", NULL, "attach as an empty disk, and declare the former one lost; existing data is moved to orlop/old-SECONDS", CLI_NOTHING },
         { 0 },
 };
 #define OPT_BREAK_MIRROR { 0, "force", NULL, "go on although too few disks remain for a mirrored bucket", CLI_NOTHING }
@@ -789,6 +790,9 @@ static const struct cli_command commands[] = {
           .examples = "  orlop mountpath attach /data/disk3 --node NODE",
           .options = attach_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
         { .name = "mountpath detach", .synopsis = "PATH", .summary = "move a disk's objects to the other disks and remove it",
+          .details = "A working disk that a mirrored bucket needs is detached only with --force or --give-up. A missing disk\n"
+                     "needs neither. Nothing is moved from a missing disk, or with --give-up: the disk is declared lost,\n"
+                     "although it " MAY_HAVE_ONLY_COPY ".",
           .examples = "  orlop mountpath detach /data/disk3 --node NODE",
           .options = detach_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change,
           .preview = cli__preview_detach },

@@ -66,7 +66,7 @@ static void print_names(const json_t *report, size_t most)
 static void print_buckets(const json_t *buckets)
 {
         int width = (int)strlen("BUCKET");
-        bool estimated = false;
+        bool estimated = false, bounded = false;
         char count[32];
         for (size_t i = 0; i < json_array_size(buckets); i++)
                 width = MAX(width, (int)strlen(cli__field(json_array_get(buckets, i), "bucket")));
@@ -75,14 +75,17 @@ static void print_buckets(const json_t *buckets)
                 printf(" %12s", columns[k].title);
         for (size_t i = 0; i < json_array_size(buckets); i++) {
                 const json_t *row = json_array_get(buckets, i);
-                bool rough = json_is_true(json_object_get(row, "estimated"));
+                bool at_most = json_is_true(json_object_get(row, "at_most"));
+                bool rough = !at_most && json_is_true(json_object_get(row, "estimated"));
                 printf("\n%-*s  %-10s", width, cli__field(row, "bucket"), cli__field(row, "redundancy"));
                 for (size_t k = 0; k < ARRAY_LEN(columns); k++)
                         printf(" %12s", cli__count(cli__number(row, columns[k].key), count));
-                fputs(rough ? " *" : "", stdout);
+                fputs(at_most ? " **" : rough ? " *" : "", stdout);
+                bounded = bounded || at_most;
                 estimated = estimated || rough;
         }
-        printf("\n%s\n", estimated ? "* includes an estimate for nodes or disks that did not report\n" : "");
+        printf("\n%s%s\n", estimated ? "* includes an estimate for nodes or disks that did not report\n" : "",
+               bounded ? "** at most so many are unavailable: the bucket has changed since a disk went missing\n" : "");
 }
 
 static void print_repair(const json_t *repair)

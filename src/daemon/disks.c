@@ -11,6 +11,7 @@
 #include "os/clock.h"
 #include "store/disks/empty.h"
 #include "store/faults.h"
+#include "store/only_copy.h"
 #include "store/slices.h"
 
 #define SYNC_NS (5 * NS_PER_SEC)
@@ -93,11 +94,12 @@ static bool may_declare_lost(struct empty_disks *d, const struct snapshot *s, co
         if (b == NULL)
                 return flow_any_replicated(s) == NULL || flow_is_dispensable(d->node, s);
         if (!d->warned)
-                log_error("%s is empty and stays unused, because its former disk may have the only "
-                          "copy of objects of %s. "
-                          "Bring that disk back, or declare it lost: orlop mountpath attach --anew "
-                          "%s --node %s",
-                          path, bck_text(&b->bck, name), path, s->target->id);
+                log_error(
+                        "%s is empty and stays unused, because its former disk " MAY_HAVE_ONLY_COPY
+                        " of %s. "
+                        "Bring that disk back, or declare it lost: orlop mountpath attach --anew "
+                        "%s --node %s",
+                        path, bck_text(&b->bck, name), path, s->target->id);
         d->warned = true;
         return false;
 }

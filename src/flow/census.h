@@ -30,6 +30,7 @@ struct census {
         uint64_t objects[CENSUS_CLASSES];
         uint64_t covered; /* of the objects of store_held(), those that a scan has reached */
         bool estimated;   /* the unavailable objects were on a disk that is down, and were extrapolated from the others */
+        bool at_most;     /* the count is an upper bound instead, because the bucket has changed since that disk left */
         struct buf names; /* of the first CENSUS_NAMES_MAX unavailable objects whose names are known, each followed by NUL */
         unsigned name_count;
 };

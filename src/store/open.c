@@ -31,6 +31,7 @@
 #include "store/mirror/mirror.h"
 #include "store/readers.h"
 #include "store/recent.h"
+#include "store/unmirrored.h"
 #include "store/upload/unfinished.h"
 
 #include <limits.h>
@@ -292,8 +293,10 @@ void store_close(struct store *s)
         background_stop(s->background);
         if (s->cache)
                 cache_drop_all(s->cache);
-        if (atomic_load(&s->set))
+        if (atomic_load(&s->set)) {
+                err_free(store_note_unmirrored(s)); /* health then uses an older number */
                 pulses__end(s);
+        }
         for (unsigned i = 0; i < s->nmp; i++) {
                 struct mountpath *mp = s->mp[i];
                 committer_stop(mp->committer);

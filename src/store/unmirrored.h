@@ -1,6 +1,6 @@
-/* store/unmirrored.h: how many objects a bucket with an incomplete mirror had before a disk went missing.
+/* store/unmirrored.h: how many objects a mirrored bucket had before its disks went missing.
  *
- * Only that disk knows the objects that have no copy yet. So every disk keeps the number of all objects of such a
+ * Only those disks know the objects that have no other copy. So every disk keeps the number of all objects of such a
  * bucket, which can later be compared with those that are still there. Threads: workers. */
 #ifndef ORLOP_STORE_UNMIRRORED_H
 #define ORLOP_STORE_UNMIRRORED_H
@@ -11,7 +11,8 @@ struct store_noted {
         uint64_t hlc;     /* the store's clock at that time */
         uint64_t objects; /* as in store_held() */
 };
-/* Stores the present numbers, unless a disk is missing. Call it every few seconds. */
+/* Stores the present numbers. A bucket of which a missing disk may have the only copies keeps its last number. Call it
+ * every few seconds. */
 MUST_CHECK struct err *store_note_unmirrored(struct store *s);
 /* The last number of a bucket. False if there is none. */
 bool store_noted_objects(struct store *s, uint64_t bid, struct store_noted *ret);

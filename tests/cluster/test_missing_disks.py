@@ -101,7 +101,7 @@ def test_another_disk_of_the_node_is_not_taken_for_the_missing_one(cluster, admi
     member = cluster.members[0]
     disk, below = member.dirs[1], member.dirs[1].with_suffix(".hidden")
     restart(cluster, member, lambda: unmount(disk))
-    mountpath(admin, member, "attach", "--anew", disk)
+    assert "are now lost" in mountpath(admin, member, "attach", "--anew", disk).stdout
     cluster.idle()
     restart(cluster, member, lambda: mount(disk))
     assert set(statuses(admin, "single")) == {200, 503}
@@ -217,9 +217,10 @@ def test_health_tells_a_complete_mirror_from_an_unfinished_one(cluster, admin):
     assert counts_of(admin, "late") == (found[200], found[503], False)
     with admin.wire() as w:
         w.expect(w.put("late", "new", b""))
-    readable, unavailable, estimated = counts_of(admin, "late")
-    assert readable == found[200] + 1 and unavailable in (found[503], found[503] - 1) and estimated
-    assert "is out of service" in mirror_error(admin, "late")
+    assert counts_of(admin, "late") == (found[200] + 1, found[503], True) and row_of(admin, "late")[1]["at_most"]
+    said = admin.orlop("health", status=1).stdout
+    assert f"at most {found[503]} objects are unavailable" in said and "** at most" in said
+    assert "may have the only copy of objects: bring it back, or replace it and lose them" in mirror_error(admin, "late")
     report, complete = row_of(admin, "complete")
     assert (complete["healthy"], complete["unavailable"], complete["incomplete"]) == (len(NAMES), 0, False)
     assert "ais://complete" not in str([report["problems"], report["notes"], report["repair"]])
@@ -235,6 +236,7 @@ def test_a_working_disk_that_a_mirror_needs_leaves_only_by_force(cluster, admin)
     working, failed = cluster.members[1:]
     for words in ["detach", "--dry-run"], ["detach"], ["disable"]:
         assert "mirror.copies=2 needs" in mountpath(admin, working, *words, working.dirs[1], status=1).stderr
+    mountpath(admin, working, "detach", "--dry-run", "--give-up", working.dirs[1])
     mountpath(admin, working, "disable", "--force", working.dirs[1])
     assert "too few disks" in mirror_error(admin, "mirrored")
     mountpath(admin, working, "enable", working.dirs[1])
@@ -242,3 +244,58 @@ def test_a_working_disk_that_a_mirror_needs_leaves_only_by_force(cluster, admin)
     restart(cluster, failed, lambda: unmount(failed.dirs[1]))
     mountpath(admin, failed, "detach", "--dry-run", failed.dirs[1])
     mountpath(admin, failed, "detach", failed.dirs[1])
+
+
+def listing_status(admin, bucket: str) -> int:
+    with admin.wire() as w:
+        return w.request("GET", f"/s3/{bucket}?list-type=2")[0]
+
+
+@pytest.mark.own_cluster(both=1, mountpaths=4, past=True)
+def test_two_missing_disks_are_counted_and_return_one_by_one(cluster, admin) -> None:
+    fill(admin, "two", *MIRROR)
+    fill(admin, "three", "mirror.enabled=true", "mirror.copies=3")
+    member = cluster.members[0]
+    first, second = member.dirs[1:3]
+    restart(cluster, member, lambda: (unmount(first), unmount(second)))
+    cluster.idle()
+    found = statuses(admin, "two")
+    assert counts_of(admin, "two") == (found[200], found[503], False)
+    assert (listing_status(admin, "two"), listing_status(admin, "three")) == (503, 200)
+    restart(cluster, member, lambda: mount(first))
+    for bucket in "two", "three":
+        assert counts_of(admin, bucket) == (len(NAMES), 0, False) and listing_status(admin, bucket) == 200
+
+
+@pytest.mark.own_cluster(both=1, mountpaths=4, past=True)
+def test_a_missing_disk_is_awaited_after_another_was_declared_lost(cluster, admin) -> None:
+    fill(admin, "two", *MIRROR)
+    member = cluster.members[0]
+    first, second = member.dirs[1:3]
+    restart(cluster, member, lambda: (unmount(first), unmount(second)))
+    cluster.idle()
+    mountpath(admin, member, "detach", "--give-up", first)
+    assert 404 not in statuses(admin, "two") and listing_status(admin, "two") == 503
+
+    move(second.with_suffix(".away"), first)  # The second disk returns at another path.
+    mountpath(admin, member, "attach", first)
+    assert statuses(admin, "two") == {200: len(NAMES)} and listing_status(admin, "two") == 200
+    healthy(admin)
+    restart(cluster, member, lambda: None)
+    assert str(second) not in admin.orlop("mountpath", "ls").stdout and list(second.iterdir()) == []
+
+
+@pytest.mark.own_cluster(both=1, past=True)
+def test_the_advice_for_a_mirror_with_too_few_disks_works(cluster, admin) -> None:
+    fill(admin, "lowered-early", *MIRROR)
+    fill(admin, "lowered-late", *MIRROR)
+    member = cluster.members[0]
+    restart(cluster, member, lambda: unmount(member.dirs[1]))
+    assert "only after the missing disk was declared lost" in admin.orlop("health", status=1).stdout
+    admin.orlop("bucket", "props", "set", "ais://lowered-early", "mirror.copies=1", "--wait")
+    assert counts_of(admin, "lowered-early") == (len(NAMES), 0, False)
+    mountpath(admin, member, "detach", "--give-up", member.dirs[1])
+    admin.orlop("bucket", "props", "set", "ais://lowered-late", "mirror.copies=1", "--wait")
+    healthy(admin)
+    for bucket in "lowered-early", "lowered-late":
+        assert statuses(admin, bucket) == {200: len(NAMES)} and listing_status(admin, bucket) == 200

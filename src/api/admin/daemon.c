@@ -24,6 +24,7 @@
 #include "os/sandbox.h"
 #include "os/stacks.h"
 #include "store/faults.h"
+#include "store/only_copy.h"
 #include "store/upkeep.h"
 
 #define LOG_TEXT_MAX (16 * 1024 * 1024)
@@ -394,7 +395,8 @@ static struct err *put_mountpath(struct api_req *r)
         return after_mountpath(r, path, true, !no_resilver);
 }
 
-/* Without a disk for each copy, a mirrored bucket loses its protection and refuses writes. */
+/* Without a disk for each copy, a mirrored bucket loses its protection and refuses writes. An operator who declares the
+ * disk lost has accepted that. */
 static struct err *check_mirrors(struct api_req *r, const char *path, bool give_up)
 {
         struct mountpath_info *have = arena_alloc(r->arena, CLUSTER_MOUNTPATHS_MAX * sizeof(*have));
@@ -422,8 +424,8 @@ static struct err *check_mirrors(struct api_req *r, const char *path, bool give_
 static struct err *disable_mountpath(struct api_req *r, const char *path, bool give_up, bool *ret_changed)
 {
         if (!give_up && flow_any_unreplicated(r->snap) && store_mountpath_has_failed(r->node->store, path))
-                return err_new(ERR_CONFLICT, "mountpath %s has failed or is missing, so its objects cannot be moved: enable it when "
-                               "it works again, or declare its objects lost with `orlop mountpath detach --give-up`", path);
+                return err_new(ERR_CONFLICT, "mountpath %s has failed or is missing, so its objects cannot be moved. It "
+                               MAY_HAVE_ONLY_COPY ": enable it when it works again, or declare its objects lost with `orlop mountpath detach --give-up`", path);
         TRY(check_mirrors(r, path, give_up));
         return store_mountpath_disable(r->node->store, path, give_up, ret_changed);
 }
@@ -465,8 +467,8 @@ static struct err *delete_mountpath(struct api_req *r)
             store_mountpath_hangs(r->node->store, path))
                 return err_new(
                         ERR_CONFLICT,
-                        "mountpath %s does not respond, so its objects cannot be moved: wait until "
-                        "it returns, "
+                        "mountpath %s does not respond, so its objects cannot be moved. It " MAY_HAVE_ONLY_COPY
+                        ": wait until it returns, "
                         "or declare its objects lost with `orlop mountpath detach --give-up`",
                         path);
         TRY(check_mirrors(r, path, no_resilver));

@@ -29,6 +29,7 @@
 #include "flow/site/sites.h"
 #include "os/clock.h"
 #include "store/faults.h"
+#include "store/only_copy.h"
 
 #define SCAN_NS (10 * NS_PER_SEC)
 #define REPLICATION_GRACE_S 60 /* of lag, before a failing replication is a problem */
@@ -44,6 +45,7 @@ struct report {
         json_t *recalled; /* by member: the last known counts of a target that gave no share; null if there are none */
         uint64_t totals[CENSUS_CLASSES];
         unsigned targets_lost; /* down, not responding or with a disk down, and with objects that may be nowhere else */
+        bool has_bounds, has_estimates; /* among the numbers of unavailable objects */
         bool repairing;
         bool waits_for_space; /* a node takes no more repairs */
         bool named_awaited_disks;
@@ -112,12 +114,12 @@ static void add_disk_blocker(struct report *r, const struct cluster_member *m, c
                 say(r->blockers,
                     "the repair of mountpath %s of node %s is not complete. It needs no action if "
                     "other targets have all of "
-                    "its objects. Otherwise bring it back, or declare it lost with \"orlop "
+                    "its objects. Otherwise it " MAY_HAVE_ONLY_COPY ": bring it back, or declare it lost with \"orlop "
                     "mountpath detach %s --node %s --give-up\"",
                     path, m->id, path, m->target);
         else if (away && single != NULL)
                 say(r->blockers,
-                    "mountpath %s of node %s may have the only copy of objects of %s: bring it "
+                    "mountpath %s of node %s " MAY_HAVE_ONLY_COPY " of %s: bring it "
                     "back, or declare it lost with "
                     "\"orlop mountpath detach %s --node %s --give-up\"; \"orlop fsck --rebuild\" "
                     "repairs damaged metadata",
@@ -212,9 +214,10 @@ static void add_mirrors(struct report *r, const struct cluster_member *m, const 
         if (copies > disks)
                 say(r->problems,
                     "node %s has too few disks (%llu) for a bucket with mirror.copies=%llu, and "
-                    "refuses its writes: "
-                    "attach a disk, or lower that property",
-                    m->id, disks, copies);
+                    "refuses its writes: attach a disk, or %s",
+                    m->id, disks, copies,
+                    count_away(share) > 0 ? "bring the missing disk back. Lower that property only after the missing disk was declared lost"
+                                          : "lower that property");
 }
 
 static void add_links(struct report *r, const struct cluster_member *m, const json_t *bad)
@@ -407,6 +410,7 @@ static void add_nodes(struct report *r)
 struct tally {
         uint64_t objects[CENSUS_CLASSES];
         bool estimated;
+        bool at_most; /* a share's number of unavailable objects is an upper bound */
         bool stale; /* the only copies are on a target or disk that did not report, so recent writes are not counted */
 };
 
@@ -461,6 +465,7 @@ static void add_shares(const struct report *r, const struct bucket *b, const cha
                 for (unsigned k = 0; k < CENSUS_CLASSES; k++)
                         t->objects[k] += number(counts, report_class_names[k]);
                 t->estimated = t->estimated || json_is_true(json_object_get(counts, "estimated"));
+                t->at_most = t->at_most || json_is_true(json_object_get(counts, "at_most"));
                 t->stale = t->stale || lacks_disks_of(share, b, id);
                 json_array_extend(names, json_object_get(counts, "names"));
                 error = error[0] != '\0' ? error : text(counts, "error");
@@ -515,7 +520,7 @@ static void add_awaited_disks(struct report *r)
                         if (json_is_true(json_object_get(d, "away")) &&
                             !snapshot_is_pending(r->snap, str_of(m->target)))
                                 say(r->blockers,
-                                    "mountpath %s of node %s may have the last copies of objects: "
+                                    "mountpath %s of node %s " MAY_HAVE_ONLY_COPY ": "
                                     "bring it back, or declare it lost with "
                                     "\"orlop mountpath detach %s --node %s --give-up\"",
                                     text(d, "path"), m->id, text(d, "path"), m->target);
@@ -549,6 +554,8 @@ static void add_row(struct report *r, const struct bucket *b, const char *uri, c
                 r->totals[k] += t->objects[k];
                 all += t->objects[k];
         }
+        r->has_bounds |= t->at_most;
+        r->has_estimates |= t->estimated;
         if (all == 0 && !incomplete && r->options->brief)
                 return;
         json_int_t mirror = mirror_in_effect(r, b);
@@ -557,7 +564,8 @@ static void add_row(struct report *r, const struct bucket *b, const char *uri, c
                 json_object_set_new(row, "mirror", json_pack("{s:I, s:I}", "copies", (json_int_t)b->props.mirror.copies, "in_effect", mirror));
         for (unsigned k = 0; k < CENSUS_CLASSES; k++)
                 json_object_set_new(row, report_class_names[k], json_integer((json_int_t)t->objects[k]));
-        json_object_set_new(row, "estimated", json_boolean(t->estimated));
+        json_object_set_new(row, "estimated", json_boolean(t->estimated || t->at_most));
+        json_object_set_new(row, "at_most", json_boolean(t->at_most && !t->estimated));
         json_object_set_new(row, "incomplete", json_boolean(incomplete));
         json_object_set(row, "unavailable_names", names);
         if (r->options->brief)
@@ -608,13 +616,15 @@ static void add_buckets(struct report *r)
         for (size_t i = 0; i < r->snap->bucket_count; i++)
                 if (!bck_is_removed(&snapshot_bucket_at(r->snap, i)->bck))
                         add_bucket(r, snapshot_bucket_at(r->snap, i), &roll);
-        for (size_t i = 0; i < ARRAY_LEN(bad); i++)
+        for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
+                const char *bound = bad[i].class == CENSUS_UNAVAILABLE && r->has_bounds && !r->has_estimates ? "at most " : "";
                 if (r->totals[bad[i].class] == 1)
-                        say(r->problems, "1 object %s %s",
+                        say(r->problems, "%s1 object %s %s", bound,
                             r->options->without != NULL ? "would be" : "is", bad[i].text);
                 else if (r->totals[bad[i].class] > 0)
-                        say(r->problems, "%llu objects %s %s", (unsigned long long)r->totals[bad[i].class],
+                        say(r->problems, "%s%llu objects %s %s", bound, (unsigned long long)r->totals[bad[i].class],
                             r->options->without != NULL ? "would be" : "are", bad[i].text);
+        }
         if (r->delay_ns > 0)
                 say(r->blockers, "copies are replaced in %lld s unless the node returns (redundancy.repair_delay)",
                     (long long)((r->delay_ns + NS_PER_SEC - 1) / NS_PER_SEC));

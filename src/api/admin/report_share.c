@@ -187,6 +187,8 @@ static json_t *count_bucket(struct node *n, const struct snapshot *s, const stru
                 json_array_append_new(names, json_stringn(name.p, name.n));
         }
         json_object_set_new(counts, "names", names);
+        if (sum.at_most)
+                json_object_set_new(counts, "at_most", json_true());
         if (sum.estimated)
                 json_object_set_new(counts, "estimated", json_true());
         if (e != NULL)

@@ -19,13 +19,14 @@ struct present {
 };
 
 /* store_held() leaves out mirror copies, even if no resilver has replaced their lost originals yet. TIMEOUT. */
-static struct err *scan_present(const struct census_walk *w, struct present *ret)
+static struct err *scan_present(const struct census_walk *w, const struct store_noted *note,
+                                struct present *ret)
 {
-        struct present p = { .objects = 0 };
+        struct present p = { .has_note = note != NULL,
+                             .note = note != NULL ? *note : (struct store_noted){ 0 } };
         struct scan *scan;
         struct str name;
         struct obj_meta m;
-        p.has_note = store_noted_objects(w->node->store, w->bucket->bid, &p.note);
         TRY(store_scan_open_node(w->node->store, w->bucket->bid, STR(""), &scan));
         for (uint64_t n = 1;
              store_scan_next(scan, false, &name, &m) && store_scan_bid(scan) == w->bucket->bid;
@@ -48,14 +49,18 @@ static struct err *count_present(const struct census_walk *w, struct present *re
 {
         struct store *store = w->node->store;
         struct store_held held;
-        bool scans = w->bucket->props.mirror.enabled &&
-                     (store_is_mixed(store) || store_mirror_copies(store, w->bucket->bid) == 0);
+        struct store_noted note;
+        bool lacks = store_mirror_copies(store, w->bucket->bid) == 0;
+        bool has_note = lacks && store_noted_objects(store, w->bucket->bid,
+                                                     &note); /* also if the mirror is off by now */
+        bool scans =
+                has_note || (w->bucket->props.mirror.enabled && (lacks || store_is_mixed(store)));
         store_held(store, w->bucket->bid,
                    &held); /* a resilver may have finished since w->held was read */
         *ret = (struct present){ .objects = held.objects };
         if (!scans)
                 return NULL;
-        struct err *e = scan_present(w, ret);
+        struct err *e = scan_present(w, has_note ? &note : NULL, ret);
         if (err_code(e) != ERR_TIMEOUT)
                 return e;
         err_free(e);
@@ -78,13 +83,12 @@ static struct err *count_missing_disks(const struct census_walk *w, const struct
         }
         if (active == 0 || down == 0 || store_mirror_copies(w->node->store, w->bucket->bid) > 0)
                 return NULL;
-        uint64_t guess = w->held * down / active;
         if (p->has_note && p->noted <= p->note.objects) {
-                uint64_t most = p->note.objects - p->noted, least = most - MIN(most, p->changed);
-                w->sum->objects[CENSUS_UNAVAILABLE] += MIN(MAX(guess, least), most);
-                w->sum->estimated |= least != most;
+                uint64_t most = p->note.objects - p->noted;
+                w->sum->objects[CENSUS_UNAVAILABLE] += most;
+                w->sum->at_most = most > 0 && p->changed > 0;
         } else if (w->held > 0) {
-                w->sum->objects[CENSUS_UNAVAILABLE] += guess;
+                w->sum->objects[CENSUS_UNAVAILABLE] += w->held * down / active;
                 w->sum->estimated = true;
         }
         return NULL;

@@ -13,6 +13,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/random.h"
+#include "store/only_copy.h"
 #include "store/resilver.h"
 #include "store/slices.h"
 #include "store/unmirrored.h"
@@ -36,8 +37,8 @@ static struct err *note_shortage(struct job *j, uint64_t bid)
                 return NULL;
         bck_text(&b->bck, uri);
         if (store_away(store, path))
-                job_note_error(j, err_new(ERR_UNAVAILABLE, "the mirror of %s is incomplete while mountpath %s is out of service: "
-                                          "bring it back, or replace it", uri, path));
+                job_note_error(j, err_new(ERR_UNAVAILABLE, "the mirror of %s is incomplete while mountpath %s is out of service. "
+                                          "That disk " MAY_HAVE_ONLY_COPY ": bring it back, or replace it and lose them", uri, path));
         else
                 job_note_error(j, err_new(ERR_UNAVAILABLE, "the mirror of %s is incomplete, because the node has too few disks "
                                           "for mirror.copies=%lld: attach a disk, or lower that number", uri, wanted));

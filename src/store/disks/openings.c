@@ -7,14 +7,17 @@
  * counts.
  *
  * The paths tell that a directory which is gone was only mounted elsewhere. */
+#include "os/random.h"
 #include "store/commit/commit.h"
 #include "store/commit/counts.h"
 #include "store/disks/openings.h"
 #include "store/disks/pulses.h"
 #include "store/engine.h"
+#include "store/only_copy.h"
 
 #define OPENED STR("opened")
 #define OPENINGS STR("openings")
+#define COMPLETE STR("complete")
 
 struct opening {
         char id[32], path[512];
@@ -158,7 +161,8 @@ struct err *openings__check(struct store *s, struct mountpath *mp)
                 return pulses__check(s, mp);
         return err_new(ERR_CONFLICT,
                        "%s is an older copy of its disk (start number %llu, the last was %llu): deleted "
-                       "objects would come back. Attach it as an empty disk: orlop mountpath attach --anew %s",
+                       "objects would come back. The current disk " MAY_HAVE_ONLY_COPY ": mount it, or declare it "
+                       "lost with `orlop mountpath attach --anew %s`",
                        mp->path, (unsigned long long)number, (unsigned long long)known->number, mp->path);
 }
 
@@ -307,6 +311,21 @@ static struct err *forget_moved(struct store *s, const struct openings *o)
         return NULL;
 }
 
+struct err *openings__forget_moved(struct store *s, const struct mountpath *attached)
+{
+        AUTO_FREE struct openings *o = NULL;
+        TRY(load_all(s, NULL, &o));
+        for (unsigned i = 0; i < s->nmp; i++) {
+                struct mountpath *gone = s->mp[i];
+                if (atomic_load(&gone->unopened) && find_open(s, last_at(o, gone->path)) == attached &&
+                    !lacks_disk_of(s, o, gone->path)) {
+                        log_info("the disk that was at %s is at %s now", gone->path, attached->path);
+                        forget(gone);
+                }
+        }
+        return forget_moved(s, o); /* the other disks may have shifted, so that another path was waiting for this disk */
+}
+
 struct err *openings__begin(struct store *s)
 {
         AUTO_FREE struct openings *o = NULL;
@@ -335,12 +354,65 @@ static bool is_written(const struct mountpath *mp)
         return is_open(mp) && atomic_load(&mp->state) == MOUNTPATH_ACTIVE;
 }
 
-/* While no disk is missing, one whose path has another disk was replaced. It must not count as missing there later. */
-static void forget_replaced(struct store *s, struct openings *o)
+static bool lacks_disk(const struct store *s)
 {
         for (unsigned i = 0; i < s->nmp; i++)
                 if (atomic_load(&s->mp[i]->unopened))
-                        return;
+                        return true;
+        return false;
+}
+
+/* The random number that a disk has for the last set in which no disk was missing; 0 if it has none. */
+static struct err *last_complete(struct mountpath *mp, uint64_t *ret)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        bool found;
+        TRY(get_row(mp, COMPLETE, &b, &found));
+        struct buf_reader r = buf_reader_of(buf_str(&b));
+        *ret = found ? buf_get_u64(&r) : 0;
+        return NULL;
+}
+
+/* The number that the open disks share; 0 if they differ. A new disk has none, and does not count. */
+static struct err *shared_complete(struct store *s, const struct mountpath *aside, uint64_t *ret)
+{
+        uint64_t shared = 0, one;
+        bool differ = false;
+        for (unsigned i = 0; i < s->nmp; i++) {
+                if (s->mp[i] == aside || !is_open(s->mp[i]))
+                        continue;
+                TRY(last_complete(s->mp[i], &one));
+                differ |= one != 0 && shared != 0 && one != shared;
+                shared = MAX(shared, one);
+        }
+        *ret = differ ? 0 : shared;
+        return NULL;
+}
+
+struct err *openings__was_awaited(struct store *s, struct mountpath *mp, bool *ret)
+{
+        uint64_t own, others;
+        TRY(last_complete(mp, &own));
+        TRY(shared_complete(s, mp, &others));
+        *ret = own != 0 && own == others;
+        return NULL;
+}
+
+/* A new number ends the wait for every disk that does not get it. */
+static struct err *next_complete(struct store *s, struct buf *row)
+{
+        uint64_t number = 0;
+        if (lacks_disk(s))
+                TRY(shared_complete(s, NULL, &number));
+        buf_add_u64(row, number != 0 ? number : random_u64() | 1);
+        return buf_err(row);
+}
+
+/* While no disk is missing, one whose path has another disk was replaced. It must not count as missing there later. */
+static void forget_replaced(struct store *s, struct openings *o)
+{
+        if (lacks_disk(s))
+                return;
         for (unsigned i = 0; i < s->nmp; i++)
                 for (struct opening *x = o->list; x < o->list + o->n && is_written(s->mp[i]); x++)
                         if (!strcmp(x->path, s->mp[i]->path) && !find_open(s, x))
@@ -350,18 +422,20 @@ static void forget_replaced(struct store *s, struct openings *o)
 struct err *openings__save(struct store *s, const struct peers *p)
 {
         AUTO_FREE struct openings *o = NULL;
-        AUTO_BUF struct buf own = BUF_INIT, all = BUF_INIT;
+        AUTO_BUF struct buf own = BUF_INIT, all = BUF_INIT, complete = BUF_INIT;
         uint64_t next = 0;
         TRY(load_all(s, NULL, &o));
         for (unsigned i = 0; i < o->n; i++)
                 next = MAX(next, o->list[i].number);
         buf_add_u64(&own, ++next);
         TRY(buf_err(&own));
+        TRY(next_complete(s, &complete));
         const struct commit_row own_rows[] = { { RECORDS_META, OPENED, buf_str(&own), false },
+                                               { RECORDS_META, COMPLETE, buf_str(&complete), false },
                                                { RECORDS_META, COUNTS_MARK, buf_str(&own), false } };
         for (unsigned i = 0; i < s->nmp; i++)
                 if (is_written(s->mp[i])) {
-                        TRY(store__commit_rows(s->mp[i], own_rows, atomic_load(&s->mp[i]->counts.known) ? 2 : 1, false));
+                        TRY(store__commit_rows(s->mp[i], own_rows, atomic_load(&s->mp[i]->counts.known) ? 3 : 2, false));
                         learn(o, str_of(s->mp[i]->id), next, str_of(s->mp[i]->path));
                 }
         forget_replaced(s, o);

@@ -16,6 +16,10 @@ MUST_CHECK struct err *openings__check(struct store *s, struct mountpath *mp);
 /* For a mountpath that is attached, and was just opened. CONFLICT: the disk that was last at its path is another one,
  * and is still missing. */
 MUST_CHECK struct err *openings__check_place(struct store *s, struct mountpath *mp);
+/* Marks as detached the missing mountpath that was waiting for the disk that is being attached. */
+MUST_CHECK struct err *openings__forget_moved(struct store *s, const struct mountpath *attached);
+/* Whether a disk that returns was waited for all the time, and was thus never declared lost. */
+MUST_CHECK struct err *openings__was_awaited(struct store *s, struct mountpath *mp, bool *ret);
 /* The open mountpath that was in use most recently; null if all are new. */
 MUST_CHECK struct err *openings__newest(struct store *s, struct mountpath **ret);
 /* Notes on all active mountpaths that this set was opened now, durably. */

@@ -8,6 +8,7 @@
 #include "store/commit/commit.h"
 #include "store/disks/pulses.h"
 #include "store/engine.h"
+#include "store/only_copy.h"
 
 #include <stdio.h>
 
@@ -50,7 +51,8 @@ struct err *pulses__check(struct store *s, struct mountpath *mp)
                 return NULL;
         return err_new(ERR_CONFLICT,
                        "%s is an older copy of its disk, taken while it was in use: deleted objects would come "
-                       "back. Attach it as an empty disk: orlop mountpath attach --anew %s", mp->path, mp->path);
+                       "back. The current disk " MAY_HAVE_ONLY_COPY ": mount it, or declare it lost with "
+                       "`orlop mountpath attach --anew %s`", mp->path, mp->path);
 }
 
 static struct err *beat(struct mountpath *mp, bool counts)

@@ -25,6 +25,7 @@
 #include "store/mirror/due.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/resilver.h"
+#include "store/only_copy.h"
 #include "store/scratch.h"
 #include "store/slices.h"
 #include "store/upload/unfinished.h"
@@ -85,8 +86,32 @@ static struct err *open_to_join(struct mountpath *mp)
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e);
-        return err_new(ERR_CONFLICT, "%s does not contain its disk's files: mount the disk, and restart the node. If the disk was "
-                       "replaced, `orlop mountpath attach --anew %s` declares the objects of the old disk lost", mp->path, mp->path);
+        return err_new(ERR_CONFLICT, "%s does not contain its disk's files: mount the disk, and restart the node. That disk "
+                       MAY_HAVE_ONLY_COPY ". If it was replaced, `orlop mountpath attach --anew %s` declares them lost", mp->path, mp->path);
+}
+
+/* An attached directory may have a disk that is missing at another path. The node then stops waiting there. */
+static struct err *publish_joined(struct store *s, const struct mountpath *mp, const struct peers *p)
+{
+        bool missing[STORE_MOUNTPATHS_MAX] = { false };
+        for (unsigned i = 0; i < s->nmp; i++)
+                missing[i] = atomic_load(&s->mp[i]->unopened);
+        struct err *e = atomic_load(&mp->detached) ? openings__forget_moved(s, mp) : NULL;
+        if (!e)
+                e = peers__publish(s, p);
+        for (unsigned i = 0; i < s->nmp; i++) {
+                struct mountpath *old = s->mp[i];
+                if (!missing[i] || atomic_load(&old->unopened))
+                        continue;
+                if (e) {
+                        atomic_store(&old->unopened, true);
+                        atomic_store(&old->detached, false);
+                } else {
+                        atomic_store(&old->resumes, false);
+                        store__note_detached(s, old);
+                }
+        }
+        return e;
 }
 
 static struct err *join(struct store *s, struct mountpath *mp)
@@ -115,7 +140,7 @@ static struct err *join(struct store *s, struct mountpath *mp)
                 e = remember_change(s, NULL, &p);
         if (!e) {
                 p.mixed = true; /* what it holds was placed by another set */
-                e = peers__publish(s, &p);
+                e = publish_joined(s, mp, &p);
         }
         if (e) {
                 atomic_store(&mp->state, MOUNTPATH_DISABLED);
@@ -262,7 +287,7 @@ static struct err *forget_peers(struct mountpath *mp)
 {
         static const char *const names[] = { "peers",  "absent", "mended", "outdated", "unsure",
                                              "weight", "mixed",  "opened", "openings", "homes",
-                                             "unmirrored", RESILVER_DUE_ROW };
+                                             "unmirrored", "complete", RESILVER_DUE_ROW };
         struct commit_row rows[ARRAY_LEN(names)];
         for (unsigned i = 0; i < ARRAY_LEN(names); i++)
                 rows[i] = (struct commit_row){ RECORDS_META, str_of(names[i]), STR_NONE, true };
@@ -386,7 +411,8 @@ static bool may_resume(struct store *s, struct mountpath *mp)
                 bool relapses = ++mp->resumed > QUICK_RESUMES;
                 mp->resume_ns = clock_mono_ns() + (relapses ? PROBATION_NS : 0);
                 if (relapses)
-                        log_error("%s has hung %u times and stays disabled for %lld minutes: replace it, or run orlop mountpath enable",
+                        log_error("%s has hung %u times and stays disabled for %lld minutes. It " MAY_HAVE_ONLY_COPY
+                                  ": run orlop mountpath enable, or replace it",
                                   mp->path, mp->resumed, (long long)(PROBATION_NS / NS_PER_SEC / 60));
         }
         return clock_mono_ns() >= mp->resume_ns;
@@ -493,8 +519,8 @@ static struct err *abandon_if_hung(struct store *s, const char *path, bool give_
         if (!mp || store_mountpath_fault(s, mp->index) != DISK_HUNG)
                 return NULL;
         if (!give_up)
-                return err_new(ERR_CONFLICT, "mountpath %s does not respond, so its objects cannot be moved: wait for it, or declare "
-                               "them lost with `orlop mountpath detach --give-up`", path);
+                return err_new(ERR_CONFLICT, "mountpath %s does not respond, so its objects cannot be moved. It " MAY_HAVE_ONLY_COPY
+                               ": wait for it, or declare them lost with `orlop mountpath detach --give-up`", path);
         return err_wrap(store_mountpath_abandon(s, mp->index), "mountpath %s does not respond, and cannot leave while the node runs: "
                         "restart the node without it", path);
 }

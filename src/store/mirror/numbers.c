@@ -7,6 +7,7 @@
  * change of the disks takes effect, and raised after a complete pass of a mirror job or a resilver. A start takes the
  * smallest value that any disk has, so a crash between two disks errs on the safe side. */
 #include "store/commit/commit.h"
+#include "store/disks/openings.h"
 #include "store/engine.h"
 #include "store/mirror/due.h"
 #include "store/mirror/table.h"
@@ -50,6 +51,11 @@ struct saved_row {
         char key[32], value[3];
 };
 
+static struct str row_key(uint64_t bid, char ret[static 32])
+{
+        return (struct str){ ret, (size_t)snprintf(ret, 32, "copies/%016llx", (unsigned long long)bid) };
+}
+
 /* Rows on all active mountpaths, one sync for each of them. */
 static struct err *save_rows(struct store *s, const struct mirror_row *rows, unsigned n)
 {
@@ -59,12 +65,11 @@ static struct err *save_rows(struct store *s, const struct mirror_row *rows, uns
                 return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < n; i++) {
                 struct saved_row *t = &text[i];
-                int len = snprintf(t->key, sizeof t->key, "copies/%016llx", (unsigned long long)rows[i].bid);
                 t->value[0] = (char)rows[i].want;
                 t->value[1] = (char)rows[i].most;
                 t->value[2] = (char)rows[i].least;
                 changes[i] = (struct commit_row){
-                        RECORDS_META, { t->key, (size_t)len }, { t->value, sizeof t->value }, rows[i].most <= 1
+                        RECORDS_META, row_key(rows[i].bid, t->key), { t->value, sizeof t->value }, rows[i].most <= 1
                 };
         }
         for (unsigned i = 0; i < atomic_load(&s->nmp) && n; i++)
@@ -247,8 +252,26 @@ struct err *mirror__resilvered(struct store *s, struct mirror_pass pass)
 
 /* ---- changes of the disks ---- */
 
+/* False if the bucket's mirror was turned off while this disk was away, so that only its own row is left. */
+static bool others_have_row(struct store *s, const struct mountpath *mp, uint64_t bid)
+{
+        char key[32];
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
+                AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
+                if (s->mp[i] == mp || !atomic_load(&s->mp[i]->open) || atomic_load(&s->mp[i]->state) != MOUNTPATH_ACTIVE)
+                        continue;
+                AUTO_ERR struct err *e = records_get(s->mp[i]->records, RECORDS_META, row_key(bid, key), &v);
+                if (e)
+                        return false;
+        }
+        return true;
+}
+
+/* `least` is never raised while a disk is awaited, so it still includes the copies on such a disk. */
 struct err *mirror__returns(struct store *s, struct mountpath *mp)
 {
+        bool awaited;
+        TRY(openings__was_awaited(s, mp, &awaited));
         for (unsigned i = 0; i < s->mirror->nrows; i++) {
                 struct mirror_row *row = &s->mirror->rows[i];
                 bool any = false;
@@ -256,7 +279,8 @@ struct err *mirror__returns(struct store *s, struct mountpath *mp)
                         TRY(has_records(mp, row->bid, &any));
                 if (!any)
                         continue;
-                row->least = 1;
+                if (!awaited || !others_have_row(s, mp, row->bid))
+                        row->least = 1;
                 resilver__mark(s);
         }
         return mirror__save(s);
@@ -276,7 +300,9 @@ struct err *mirror__leaves(struct store *s, struct mountpath *readable, unsigned
                 return NULL;
         for (unsigned i = 0; i < s->mirror->nrows; i++) {
                 struct mirror_row *row = &s->mirror->rows[i];
-                if (takes_copies && row->least > 1 && may_have_records(readable, row->bid))
+                /* A resilver could not copy the objects that only missing disks have. */
+                bool takes = takes_copies || (!readable && row->least <= s->sets->nunopened);
+                if (takes && row->least > 1 && may_have_records(readable, row->bid))
                         row->least--;
                 row->least = (uint8_t)MIN(row->least, MAX(remaining, 1u));
         }

@@ -6,49 +6,86 @@
 #include "store/mirror/table.h"
 
 #define ROW STR("unmirrored")
+#define ENTRY_SIZE 24u
 
-/* Leaves `row` empty if there is nothing to note. While objects move between the disks, their number is not exact. */
+struct entry {
+        uint64_t bid;
+        struct store_noted noted;
+};
+
+static void add_entry(struct buf *row, struct entry x)
+{
+        buf_add_u64(row, x.bid);
+        buf_add_u64(row, x.noted.hlc);
+        buf_add_u64(row, x.noted.objects);
+}
+
+static struct entry entry_at(struct str row, size_t i)
+{
+        struct buf_reader r = buf_reader_of(str_skip(row, i * ENTRY_SIZE));
+        struct entry x = { .bid = buf_get_u64(&r) };
+        x.noted.hlc = buf_get_u64(&r);
+        x.noted.objects = buf_get_u64(&r);
+        return x;
+}
+
+/* The buckets that can be counted now, by ID. While objects move between the disks, their number is not exact. */
 static void describe(struct store *s, const struct mp_set *set, struct buf *row)
 {
         for (unsigned i = 0; i < s->mirror->nrows && !set->mixed; i++) {
                 const struct mirror_row *m = &s->mirror->rows[i];
+                uint64_t hlc = store_clock_now(s);
                 struct store_held held;
-                if (m->least >= m->want)
+                if (m->want <= 1 || m->least <= set->nunopened || store__dropped(s, m->bid))
                         continue;
-                if (row->n == 0)
-                        buf_add_u64(row, store_clock_now(s));
                 store_held(s, m->bid, &held);
-                if (held.known) {
-                        buf_add_u64(row, m->bid);
-                        buf_add_u64(row, held.objects);
-                }
+                if (held.known)
+                        add_entry(row, (struct entry){ m->bid, { hlc, held.objects } });
         }
 }
 
-static struct err *save(struct mountpath *mp, struct str value)
+/* Both lists are sorted. An entry of `fresh` replaces the old one of its bucket. */
+static void merge(struct str old, struct str fresh, struct buf *row)
+{
+        size_t i = 0, nold = old.n % ENTRY_SIZE == 0 ? old.n / ENTRY_SIZE : 0;
+        for (size_t k = 0; k < fresh.n / ENTRY_SIZE; k++) {
+                struct entry x = entry_at(fresh, k);
+                for (; i < nold && entry_at(old, i).bid <= x.bid; i++)
+                        if (entry_at(old, i).bid != x.bid)
+                                add_entry(row, entry_at(old, i));
+                add_entry(row, x);
+        }
+        for (; i < nold; i++)
+                add_entry(row, entry_at(old, i));
+}
+
+static struct err *save(struct mountpath *mp, struct str fresh, bool retains)
 {
         AUTO_RECORDS_VALUE struct records_value old = { STR_NONE, NULL };
+        AUTO_BUF struct buf row = BUF_INIT;
         AUTO_ERR struct err *absent = disk_get(mp, RECORDS_META, ROW, &old);
-        if (absent != NULL ? value.n == 0 : str_eq(old.data, value))
+        merge(retains ? old.data : STR_NONE, fresh, &row);
+        TRY(buf_err(&row));
+        if (absent != NULL ? row.n == 0 : str_eq(old.data, buf_str(&row)))
                 return NULL;
         return store__commit_rows(
-                mp, &(struct commit_row){ RECORDS_META, ROW, value, value.n == 0 }, 1, true);
+                mp, &(struct commit_row){ RECORDS_META, ROW, buf_str(&row), row.n == 0 }, 1, true);
 }
 
 struct err *store_note_unmirrored(struct store *s)
 {
         AUTO_BUF struct buf row = BUF_INIT;
         struct mp_set *set = store__set_enter(s);
-        bool is_needless = set->unopened != NULL || s->mirror->nrows == 0;
-        if (!is_needless)
-                describe(s, set, &row);
+        bool retains = set->unopened != NULL;
+        bool is_needless = s->mirror->nrows == 0;
+        describe(s, set, &row);
         store__set_leave(set);
         struct err *e = buf_err(&row);
         for (unsigned i = 0; i < atomic_load(&s->nmp) && !is_needless && e == NULL; i++)
                 if (mountpath_enter(s->mp[i])) {
-                        e = atomic_load(&s->mp[i]->state) == MOUNTPATH_ACTIVE
-                                    ? save(s->mp[i], buf_str(&row))
-                                    : NULL;
+                        bool works = atomic_load(&s->mp[i]->state) == MOUNTPATH_ACTIVE &&
+                                     atomic_load(&s->mp[i]->hangs_ns) == 0;
+                        e = works ? save(s->mp[i], buf_str(&row), retains) : NULL;
                         mountpath_leave(s->mp[i]);
                 }
         return e;
@@ -58,14 +95,13 @@ static bool find(struct mountpath *mp, uint64_t bid, struct store_noted *ret)
 {
         AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
         AUTO_ERR struct err *absent = disk_get(mp, RECORDS_META, ROW, &v);
-        struct buf_reader r = buf_reader_of(v.data);
-        ret->hlc = buf_get_u64(&r);
-        for (size_t i = 0; absent == NULL && i < v.data.n / 16; i++) {
-                uint64_t id = buf_get_u64(&r);
-                ret->objects = buf_get_u64(&r);
-                if (id == bid)
-                        return v.data.n % 16 == 8;
-        }
+        if (absent != NULL || v.data.n % ENTRY_SIZE != 0)
+                return false;
+        for (size_t i = 0; i < v.data.n / ENTRY_SIZE; i++)
+                if (entry_at(v.data, i).bid == bid) {
+                        *ret = entry_at(v.data, i).noted;
+                        return true;
+                }
         return false;
 }
 
