@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/guard.h"
 #include "cli/hosts.h"
 #include "cli/priv.h"
 #include "cli/suggest.h"
@@ -233,6 +232,16 @@ static bool may_create_buckets(const struct cli *c)
                         return true;
         }
         return !json_is_false(json_object_get(me, "admin"));
+}
+
+static bool has_other_name(void *name, const struct orlop_bucket *b)
+{
+        return strcmp(b->name, name) != 0;
+}
+
+bool cli__sees_bucket(const struct cli *c, struct orlop_bucket b)
+{
+        return orlop_bucket_list(c->h, b.provider, has_other_name, b.name, NULL) == ORLOP_CANCELLED;
 }
 
 /* Suggests ais://NAME for s3://NAME, if the user can see such a bucket. */

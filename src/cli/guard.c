@@ -116,16 +116,6 @@ enum orlop_code cli__list_folder(const struct cli *c, const struct cli_uri *u, u
         return orlop_list(c->h, &u->bucket, prefix, NULL, flags, fn, arg, ret_error);
 }
 
-static bool has_other_name(void *name, const struct orlop_bucket *b)
-{
-        return strcmp(b->name, name) != 0;
-}
-
-bool cli__sees_bucket(const struct cli *c, struct orlop_bucket b)
-{
-        return orlop_bucket_list(c->h, b.provider, has_other_name, b.name, NULL) == ORLOP_CANCELLED;
-}
-
 int cli__check_paths(const struct cli_args *a, bool removes_source)
 {
         const char *to = a->pos[a->npos - 1];

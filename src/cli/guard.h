@@ -39,7 +39,5 @@ void cli__add_argument(struct buf *command, const char *word);
 bool cli__file_has(const char *path, const char *type, const char *want);
 /* Adds the final slash to the name of a folder if the user may list it only with that. */
 void cli__enter_own_folder(const struct cli *c, struct cli_uri *u);
-/* Whether the user's list of buckets has this name. A user with one folder is refused the bucket's properties. */
-bool cli__sees_bucket(const struct cli *c, struct orlop_bucket b);
 
 #endif

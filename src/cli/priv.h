@@ -38,6 +38,8 @@ struct cli {
 void cli__error(const char *fmt, ...) PRINTF_LIKE(1, 2);
 /* A failed call: says what was being done; adds what to do about it. Returns the exit code. */
 int cli__fail(const struct orlop_error *e, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Whether the user's list of buckets has this name. A user with one folder is refused the bucket's properties. */
+bool cli__sees_bucket(const struct cli *c, struct orlop_bucket b);
 /* Whether a call has failed since its bucket does not exist. Any thread. */
 bool cli__bucket_missing(void);
 /* Says then, once, which one may have been meant. */
