@@ -17,6 +17,7 @@ OVERHEAD_MINUTES = 5  # for installing packages, and for idle cores
 SHORT_RUN_MINUTES = 10  # for `./dev test` after `./dev demo`
 LEFT_OUT_MINUTES = 150
 CHEAP_SECONDS = 5  # A peripheral script that takes less CPU time is part of every whole run.
+FILLED_SHARE = 1 / 4  # of the peripheral minutes; only the newest change's own scripts may take more
 OWN_SCRIPTS_MAX = 30  # A file that calls for more scripts equally has none of its own.
 EVERYTHING = [[table.SHARED[0]]]  # a change that calls for every script
 
@@ -52,8 +53,9 @@ def own_scripts(scripts: list[Script], file: str) -> list[Script]:
     return closest if len(closest) <= OWN_SCRIPTS_MAX else []
 
 
-def _affected(scripts: list[Script], commits: list[list[str]]) -> list[Script]:
-    """The selectable scripts for the files of these commits, the most urgent first.
+def _affected(scripts: list[Script], commits: list[list[str]]) -> dict[Script, float]:
+    """The selectable scripts for the files of these commits, the most urgent first, each with the share of the minutes
+    that a run may reach with it.
 
     A file's own scripts precede all other scripts, so that one new commit in a shared folder does not displace
     them. Then newer commits come first, then scripts with few rivals for a file, and then cheap scripts."""
@@ -65,8 +67,10 @@ def _affected(scripts: list[Script], commits: list[list[str]]) -> list[Script]:
         for script, depth in depths.items():
             ranks.setdefault(script, []).append((script not in own, number, rivals[depth]))
     needed = {name for s in scripts for name in s.needs}  # A build runs only for a test.
-    return sorted((s for s in selectable(scripts) if s in ranks and s.name not in needed),
-                  key=lambda s: (min(ranks[s]), times.minutes(s)))
+    best = {s: min(ranks[s]) for s in selectable(scripts) if s in ranks and s.name not in needed}
+    newest = min((number for is_other, number, _ in best.values() if not is_other), default=None)
+    return {s: 1 if best[s][:2] == (False, newest) else FILLED_SHARE
+            for s in sorted(best, key=lambda s: (best[s], times.minutes(s)))}
 
 
 def whole_run(scripts: list[Script], commits: list[list[str]]) -> tuple[list[Script], list[Script]]:
@@ -75,8 +79,8 @@ def whole_run(scripts: list[Script], commits: list[list[str]]) -> tuple[list[Scr
     peripheral = selectable(scripts)
     chosen: list[Script] = []
     too_many: list[Script] = []
-    for script in _affected(scripts, commits):
-        fits = _cost(peripheral, [*chosen, script]) <= script.group.minutes
+    for script, share in _affected(scripts, commits).items():
+        fits = _cost(peripheral, [*chosen, script]) <= share * script.group.minutes
         (chosen if fits else too_many).append(script)
     return [s for s in scripts if s in chosen or not (s in peripheral or s.repeated)], too_many
 
