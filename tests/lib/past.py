@@ -2,7 +2,7 @@
 
 The previous release creates the cluster and stores mirrored objects. Each target with several disks has its last disk
 replaced. Then all nodes restart with this release, and finish the upgrade. The objects are checked and deleted, so a
-test finds no bucket, and the same paths as in a new cluster."""
+test finds no bucket, and the same paths and primary as in a new cluster."""
 
 from __future__ import annotations
 
@@ -58,6 +58,19 @@ def _fill(cluster: Cluster, bucket: str, mirrored: bool) -> None:
             w.expect(w.put(bucket, name, data))
 
 
+def _elect_first(cluster: Cluster) -> None:
+    """Any voter can win the election after a restart, and a test that makes the last node's disks hang must not stop Raft."""
+    first = cluster.members[0]
+
+    def leads() -> bool:
+        if cluster.primary() is first:
+            return True
+        with cluster.wire() as w:
+            w.expect(w.request("PUT", f"/v1/cluster/proxy/{first.ids()['proxy']}"))
+        return False
+    until("the first node to be the primary", leads)
+
+
 def live_through(cluster: Cluster) -> None:
     """The cluster runs first_binary(). That release may not trust a mirror that follows a replacement, and this one must."""
     has_disks = all(len(m.dirs) > 1 for m in cluster.targets)
@@ -69,6 +82,7 @@ def live_through(cluster: Cluster) -> None:
         _await_calm(cluster)
     _fill(cluster, "after", has_disks)
     cluster.restart_all(BINARY)
+    _elect_first(cluster)
     with cluster.wire(timeout=60) as w:
         until("the end of the upgrade", lambda: w.action("POST", "/v1/orlop", "finish-upgrade")[0] == 200)
         _await_calm(cluster)
