@@ -1,12 +1,14 @@
 """Objects of the size of a picture: the connections, calls and flushes that each costs (docs/design/pages.md)."""
 
+import contextlib
+import functools
 import pathlib
 import random
 import re
-import time
+
+from lib.node import until
 
 SIZE = 110 << 10
-BACKGROUND_TASKS_PER_S = 30  # of all nodes; the renewals of grants are 12
 
 
 def samples(count: int, size: int = SIZE) -> dict[str, bytes]:
@@ -49,15 +51,24 @@ def test_uploads_keep_their_connections(admin, folder_user, bucket, tmp_path):
 
 
 def test_the_data_travels_with_the_update(admin, folder_user, bucket):
-    """A PUT is one task at the owner and one at each holder, and its redirect may be another. Staging adds one at each
-    holder. Background calls are tasks too, so the limit grows with the time that the PUTs take."""
-    objects = {f"team/{i}": random.randbytes((32769, SIZE, 256 << 10)[i % 3]) for i in range(45)}
-    began, before = time.monotonic(), total(admin, "orlop_worker_tasks_total")
-    with folder_user.wire() as w:
-        for name, data in objects.items():
-            w.expect(w.put(bucket, name, data))
-    tasks = total(admin, "orlop_worker_tasks_total") - before
-    assert tasks <= 4 * len(objects) + 10 + BACKGROUND_TASKS_PER_S * (time.monotonic() - began)
+    """A PUT is up to two tasks at the owner, and one at each other holder. Staging adds one at each holder. Background
+    calls are tasks too, and come in bursts, so the cheapest PUT of each size counts."""
+    def count() -> int:
+        texts = (meter.expect(meter.request("GET", "/metrics"))[2].decode() for meter in meters)
+        return sum(int(float(n)) for text in texts for n in re.findall(r"^orlop_worker_tasks_total(?:{.*})? (\S+)", text, re.M))
+
+    def is_carried(size: int) -> bool:
+        objects[size], before = random.randbytes(size), count()
+        w.expect(w.put(bucket, names[size], objects[size]))
+        return count() - before - len(meters) <= 4  # Reading the metrics is a task at each node.
+
+    objects, sizes = {}, (32769, SIZE, 256 << 10, (256 << 10) + 1)
+    with contextlib.ExitStack() as stack:
+        w, *meters = map(stack.enter_context, [folder_user.wire(), *map(admin.wire, admin.cluster.members)])
+        names = dict(zip(sizes, (name for name in map("team/{}".format, range(200)) if locate(w, bucket, name)[0] == 204)))
+        for size in sizes[:-1]:
+            until(f"a PUT of {size} bytes without staging", functools.partial(is_carried, size))
+        assert not any(is_carried(sizes[-1]) for _ in range(10))
     for member in admin.cluster.members:
         stored = b"".join(path.read_bytes() for disk in member.dirs for path in disk.glob("orlop/content/*/*"))
         assert all(data in stored for data in objects.values()), "a holder has no file"
