@@ -18,7 +18,7 @@ SHORT_RUN_MINUTES = 10  # for `./dev test` after `./dev demo`
 LEFT_OUT_MINUTES = 150
 CHEAP_SECONDS = 5  # A peripheral script that takes less CPU time is part of every whole run.
 FILLED_SHARE = 1 / 4  # of the peripheral minutes; only the newest change's own scripts may take more
-OWN_SCRIPTS_MAX = 30  # A file that calls for more scripts equally has none of its own.
+OWN_SCRIPTS_MAX = 35  # A file that calls for more scripts equally has none of its own.
 EVERYTHING = [[table.SHARED[0]]]  # a change that calls for every script
 
 
