@@ -123,7 +123,7 @@ def test_an_erase_names_what_a_change_of_disks_has_left(cluster, admin):
     for name in "large", "mirrored":
         admin.orlop("rm", "-r", "--force", f"ais://{name}")
 
-    aside = re.search(r'"rm -r ([^"]+)"', refusal(admin))[1]
+    (aside,) = set(re.findall(r'"rm -r ([^"]+)"', refusal(admin)))  # Every line must have the whole path.
     assert aside.startswith(f"{disk}/orlop/old-") and files_with(aside, b"private-data")
     shutil.rmtree(aside)
     assert "job start resilver" in (message := refusal(admin))

@@ -9,6 +9,7 @@
 #include "jobs/core/attempt.h"
 #include "jobs/core/core.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/shorten.h"
 #include "jobs/core/stopped.h"
 #include "os/backoff.h"
 #include "os/clock.h"
@@ -197,22 +198,6 @@ void job__set_message(struct job *j, const char *text)
         str_copy(j->snap.ctlmsg, sizeof(j->snap.ctlmsg), str_of(text));
 }
 
-/* A text that is too long loses its middle, because the name of an object comes first and the cause last. */
-static void shorten(char *to, size_t size, const char *text)
-{
-        size_t n = strlen(text), head = size / 3;
-        if (n < size) {
-                memcpy(to, text, n + 1);
-                return;
-        }
-        const char *tail = text + n - (size - head - sizeof("..."));
-        while (head > 0 && (text[head] & 0xc0) == 0x80) /* not inside a UTF-8 character */
-                head--;
-        while ((*tail & 0xc0) == 0x80)
-                tail++;
-        snprintf(to, size, "%.*s...%s", (int)head, text, tail);
-}
-
 void job_note_error(struct job *j, struct err *e)
 {
         static struct log_limit jobs; /* each request can start one */
@@ -232,8 +217,8 @@ void job_note_error(struct job *j, struct err *e)
         uint64_t n = ++j->errors.count;
         if (n == 1) {
                 j->errors.logged = log_limit_admits(&jobs, LOG_LIMIT_CHANGES, LOG_WARN, LOG_FOLDER);
-                shorten(j->errors.first, sizeof(j->errors.first), text);
-                shorten(j->snap.err, sizeof(j->snap.err), text);
+                job__shorten(j->errors.first, sizeof(j->errors.first), text);
+                job__shorten(j->snap.err, sizeof(j->snap.err), text);
         } else {
                 snprintf(j->snap.err, sizeof(j->snap.err),
                          "%s (and %lu more; see the target's log)", j->errors.first,

@@ -17,6 +17,7 @@
 #include "jobs/core/launch.h"
 #include "jobs/core/name_docs.h"
 #include "jobs/core/running.h"
+#include "jobs/core/shorten.h"
 #include "os/clock.h"
 #include "os/date.h"
 
@@ -254,8 +255,8 @@ static void set_stopped(const struct look *l, struct job_doc *d, const struct jo
         if (why) {
                 snprintf(d->err, sizeof(d->err), "%s", why->err);
                 snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted on target %s: ", p->kind->name, p->id, why->target);
-                size_t n = strlen(d->abort_err), room = sizeof(d->abort_err) - n - 1;
-                snprintf(d->abort_err + n, room + 1, "%.*s", (int)room, why->err); /* the error may name a command */
+                size_t n = strlen(d->abort_err);
+                job__shorten(d->abort_err + n, sizeof(d->abort_err) - n, why->err);
         } else if (v->gone) {
                 snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted: its target has left the cluster",
                          p->kind->name, p->id);
