@@ -69,6 +69,8 @@ static struct err *check_retained(struct node *n)
 /* Whatever may be a last copy stays, and makes the job fail before its long work. */
 static struct err *prepare_erase(struct job *j)
 {
+        /* The job can reach this target before the removal or purge that preceded it. */
+        TRY(cluster_sync(job_node(j)->cluster, clock_mono_ns() + 30 * NS_PER_SEC));
         TRY(check_erasable(job_node(j)));
         TRY(check_retained(job_node(j)));
         TRY(store_check_erasable(job_node(j)->store));
