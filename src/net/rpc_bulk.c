@@ -129,7 +129,8 @@ static struct err *send_bundles(struct rpc_client *c, const struct round *r, str
         if (shared == NULL || target.bad)
                 return err_static(ERR_NO_MEMORY);
         for (size_t i = 0; i < peers; i++) {
-                int64_t wait_ns = to[i].wait_ns + to[i].n * PER_CALL_NS;
+                size_t work = MIN(MAX(to[i].body.n / RPC_BULK_ITEM_MAX, to[i].n), RPC_BULK_MAX);
+                int64_t wait_ns = to[i].wait_ns + (int64_t)work * PER_CALL_NS;
                 shared[i].peer = to[i].calls[0]->peer;
                 shared[i].rq = (struct rpc_request){ .method = "PUT",
                                                      .target = buf_str(&target),

@@ -27,7 +27,8 @@ void rpc_bulk_fanout(struct rpc_client *c, struct rpc_fan *calls, size_t n, int6
 MUST_CHECK struct err *rpc_bulk_call(struct rpc_client *c, const struct rpc_peer *peer,
                                      const struct rpc_request *rq, struct buf *b);
 /* Sends calls of one thread like a round: at most RPC_BULK_MAX for each peer, all to one path, and each with at most
- * RPC_BULK_ITEM_MAX bytes. A request waits `wait_ns`, and some more for each of its calls. */
+ * RPC_BULK_ITEM_MAX bytes, besides RPC_BULK_FILES_MAX in all. A request waits `wait_ns`, and some more for its calls
+ * and bytes. */
 void rpc_bulk_send(struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t wait_ns);
 /* The other operations do not wait for this one until rpc_bulk_resume(). For a wait that is long, or that may depend
  * on them. Outside an operation, both do nothing. */

@@ -72,7 +72,7 @@ struct err *rpc_bulk_serve(struct rpc_req *rq, rpc_bulk_page_fn *page, rpc_handl
         struct serving s = { .rq = rq, .handle = handle };
         struct str body;
         unsigned count;
-        TRY(http_req_read_all(rq->http, RPC_BULK_BYTES(RPC_BULK_MAX), &body));
+        TRY(http_req_read_all(rq->http, RPC_BULK_BYTES(RPC_BULK_MAX) + RPC_BULK_FILES_MAX, &body));
         TRY(rpc_bulk_decode(body, RPC_BULK_MAX, s.calls, &count));
         if (count == 0)
                 return err_new(ERR_MALFORMED, "a list of calls is empty");

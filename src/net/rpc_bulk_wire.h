@@ -8,6 +8,8 @@
 #define RPC_BULK_ITEM_MAX                                                                          \
         ((size_t)64 << 10) /* of both strings together; a larger call travels alone */
 #define RPC_BULK_BYTES(count) ((size_t)(count) * (RPC_BULK_ITEM_MAX + 16))
+#define RPC_BULK_FILES_MAX                                                                         \
+        ((size_t)8 << 20)      /* further bytes in one request, for the data of files */
 #define RPC_BULK_ALONE "alone" /* the head of a result that is too large */
 
 /* A call is its query and its body. A result is "" and its body, or the name of an error code and a message. */

@@ -147,6 +147,13 @@ static struct err *merge_duplicates(struct mp_set *set, struct mountpath *home, 
         return NULL;
 }
 
+void store__rows_committed(const struct name_row *rows, size_t n, const struct err *e)
+{
+        for (size_t i = 0; i < n; i++)
+                if (rows[i].data)
+                        rows[i].data->used = !e || store__may_have_happened(e);
+}
+
 static struct err *replace_in(struct mp_set *set, struct commit_op *op)
 {
         struct mountpath *home = store__set_choose(set, obj_key_digest(&op->key));
@@ -159,15 +166,16 @@ static struct err *replace_in(struct mp_set *set, struct commit_op *op)
         if (op->name_rows[0].meta.moved)
                 TRY(merge_duplicates(set, home, &op->key));
         struct err *e = mirror__commit(set, home, op, NULL, 0);
-        for (size_t i = 0; i < op->nname_rows; i++)
-                if (op->name_rows[i].data)
-                        op->name_rows[i].data->used = !e || store__may_have_happened(e);
+        store__rows_committed(op->name_rows, op->nname_rows, e);
         return store__for_caller(e);
 }
 
-bool store__rows_need_no_files(const struct name_row *rows, size_t n)
+bool store__rows_fit_page(const struct mountpath *home, const struct name_row *rows, size_t n)
 {
-        AUTO_ERR struct err *e = check_rows(rows, n, NULL); /* staged files have a mountpath */
+        AUTO_ERR struct err *e = check_rows(rows, n, home);
+        for (size_t i = 0; i < n; i++)
+                if (rows[i].data && (rows[i].data->joined.n > 0 || rows[i].data->lost))
+                        return false;
         return !e;
 }
 

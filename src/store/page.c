@@ -82,7 +82,8 @@ static bool make_op(struct store *s, struct mp_set *set, const struct store_chan
                 return true;
         case STORE_REPLACE:
                 *ret = store__replace_op(set, c->key.bid, &c->revision, c->rows, c->nrows);
-                return store__rows_need_no_files(c->rows, c->nrows);
+                return store__rows_fit_page(store__set_choose(set, obj_key_digest(&c->key)),
+                                            c->rows, c->nrows);
         case STORE_CONFIRM:
                 break;
         }
@@ -95,7 +96,9 @@ static struct err *outcome_of(const struct page *p, struct store_change *c,
 {
         c->result = op->result;
         if (c->kind == STORE_PUT)
-                store__put_free(c->put);
+                store__put_committed(c->put, op);
+        if (c->kind == STORE_REPLACE)
+                store__rows_committed(c->rows, c->nrows, op->err);
         if (c->kind == STORE_DELETE)
                 return store__delete_outcome(op, op->err);
         if (c->kind == STORE_REPLACE && !op->err) {

@@ -189,6 +189,8 @@ void store__put_free(struct put *p)
         if (p->ext_end)
                 p->ext_end(p);
         disk_writer_abort(p->mp, p->writer);
+        if (p->grouped == PUT_GROUP_STORED)
+                err_free(disk_remove(p->mp, p->file)); /* else the next cleanup does */
         chunk_writer_free(p->chunks);
         joined_end(&p->joined, p->mp, false);
         put_copies_free(p->copies);
@@ -477,6 +479,13 @@ static void describe(const struct put *p, const struct put_attrs *a, struct cont
         record_self_encode(&p->key, &r, b);
 }
 
+struct err *store__put_describe(const struct put *p, const struct put_attrs *a, struct buf *b)
+{
+        TRY(check_attrs(a));
+        describe(p, a, (struct content_id){ 0 }, false, b);
+        return buf_err(b);
+}
+
 /* Copies whose files can not be finished are made from the object's own. */
 static void finish_copies(struct put *p, const struct put_attrs *a)
 {
@@ -517,6 +526,12 @@ static struct err *finish_file(struct put *p, const struct put_attrs *a, struct 
 static struct err *store_file(struct put *p, const struct put_attrs *a, struct buf *self,
                               struct content_id *ret_id)
 {
+        if (p->grouped == PUT_GROUP_STORED) {
+                TRY(store__put_describe(p, a, self));
+                *ret_id = p->file;
+                p->grouped = PUT_GROUP_ENDED;
+                return NULL;
+        }
         struct err *e = finish_file(p, a, self, ret_id);
         return err_code(e) == ERR_UNAVAILABLE ? before_commit(p->mp, &p->key, e) : e;
 }
@@ -547,8 +562,13 @@ bool store__small_put_op(struct put *p, struct mp_set *set, const struct put_att
         bool in_memory = !p->writer && !p->chunks && p->joined.n == 0 && !p->elsewhere && !is_buffered(p);
         if (invalid || p->kind != PUT_OBJECT || !in_memory || a->layout || store_put_disk_has_left(p))
                 return false;
+        ASSERT(p->grouped == PUT_NOT_GROUPED || p->grouped == PUT_GROUP_STORED);
         *ret = op_of(p, set, a);
-        return true;
+        if (p->grouped == PUT_NOT_GROUPED)
+                return true;
+        ret->where = RECORD_FILE;
+        ret->id = p->file;
+        return store__set_choose(set, obj_key_digest(&p->key)) == p->mp && a->keep == VERSIONS_OFF;
 }
 
 /* Commits within the set; *ret_mp is where the content lies now. */
@@ -580,6 +600,15 @@ static void settle(struct mountpath *mp, struct content_id id, const struct err 
                         log_err(LOG_WARN, LOG_FOLDER, e2, "%s: an unused data file stays until the next cleanup", mp->path);
         } else
                 content_settled(mp->contents, id);
+}
+
+void store__put_committed(struct put *p, const struct commit_op *op)
+{
+        if (p->grouped == PUT_GROUP_STORED) {
+                settle(p->mp, p->file, op->err, op->result.noop || op->result.superseded);
+                p->grouped = PUT_GROUP_ENDED;
+        }
+        store__put_free(p);
 }
 
 struct err *store__commit_files(struct put *p, const struct put_attrs *a, const struct record *files, struct commit_op *op)
@@ -647,7 +676,8 @@ static struct err *commit_put(struct put *p, const struct put_attrs *a, struct p
         struct content_id id = { 0 };
         struct mountpath *mp = p->mp;
         struct put_result result = { .noop = false };
-        bool file = (p->writer || is_buffered(p)) && !a->layout;
+        bool file = (p->writer || is_buffered(p) || p->grouped == PUT_GROUP_STORED) && !a->layout;
+        ASSERT(p->grouped == PUT_NOT_GROUPED || p->grouped == PUT_GROUP_STORED);
         TRY(check_attrs(a));
         if (store_put_disk_has_left(p)) /* its client has probably timed out, and may have written the key since */
                 return err_new(ERR_UNAVAILABLE, "disk %s hung during the upload", mp->path);
@@ -697,13 +727,24 @@ static struct err *stage_joined(struct put *p, struct staged *d)
         return NULL;
 }
 
+struct put_attrs store__attrs_of_replica(const struct obj_meta *m)
+{
+        return (struct put_attrs){ .given = true,
+                                   .stamp = m->stamp,
+                                   .version = m->version,
+                                   .has_id = m->has_id,
+                                   .born = m->born != m->stamp.hlc ? m->born : 0,
+                                   .mtime_ns = m->mtime_ns,
+                                   .cksum_type = m->cksum_type,
+                                   .cksum = m->cksum,
+                                   .custom = m->custom };
+}
+
 static struct err *stage(struct put *p, const struct obj_meta *m, bool to_file, struct staged *d)
 {
         AUTO_BUF struct buf self = BUF_INIT;
-        struct put_attrs a = { .given = true, .stamp = m->stamp, .version = m->version,
-                               .has_id = m->has_id, .born = m->born != m->stamp.hlc ? m->born : 0,
-                               .mtime_ns = m->mtime_ns, .cksum_type = m->cksum_type, .cksum = m->cksum,
-                               .custom = m->custom };
+        struct put_attrs a = store__attrs_of_replica(m);
+        ASSERT(p->grouped == PUT_NOT_GROUPED);
         TRY(check_attrs(&a));
         if (p->chunks || p->joined.n > 0)
                 return stage_joined(p, d);

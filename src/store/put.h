@@ -7,6 +7,13 @@
 #include "store/chunk/writer.h"
 
 enum put_kind { PUT_OBJECT, PUT_PART, PUT_APPEND, PUT_ADOPTION };
+/* What a group (put_group.h) has made of a put. */
+enum put_grouped {
+        PUT_NOT_GROUPED,
+        PUT_GROUP_AWAITED, /* the data is in `borrowed` */
+        PUT_GROUP_STORED,  /* the data is in `file`, which the put removes unless it is committed */
+        PUT_GROUP_ENDED,   /* the put has no data any more */
+};
 /* A content being written. Owned by one worker at a time. */
 struct put {
         struct store *store;
@@ -19,6 +26,9 @@ struct put {
         size_t small_max;   /* contents above it go to the writer; 0: always a file */
         struct buf small;   /* while size <= small_max */
         struct content_writer *writer;
+        enum put_grouped grouped;
+        struct str borrowed;
+        struct content_id file;
         struct put_copies *copies; /* mirror/put_copies.c: what is written to further mountpaths along the way; null: nothing */
         struct joined joined; /* in place of small and writer */
         struct chunk_plan plan;
@@ -39,8 +49,15 @@ struct commit_op;
 /* Commits a record durably whose data is in these finished files on p->mp. `op` may bring further rows, and has the outcome.
  * CONFLICT: the key belongs on another mountpath by now. */
 MUST_CHECK struct err *store__commit_files(struct put *p, const struct put_attrs *a, const struct record *files, struct commit_op *op);
-/* The operation that commits a put whose data fits into its record. False: it needs store_put_commit(). */
+/* The operation that commits a put whose data fits into its record, or is in a group's file. False: it needs store_put_commit(). */
 bool store__small_put_op(struct put *p, struct mp_set *set, const struct put_attrs *a, struct commit_op *ret);
+/* Ends the put after that operation. */
+void store__put_committed(struct put *p, const struct commit_op *op);
+/* Checks the attributes, and appends the description for the footer of the put's file. */
+MUST_CHECK struct err *store__put_describe(const struct put *p, const struct put_attrs *a,
+                                           struct buf *b);
+/* The attributes of another target's version. They borrow from m. */
+struct put_attrs store__attrs_of_replica(const struct obj_meta *m);
 /* Ends a put and frees it; its writer is aborted if there still is one. */
 void store__put_free(struct put *p);
 

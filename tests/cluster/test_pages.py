@@ -3,10 +3,8 @@
 import contextlib
 import pathlib
 import random
-import re
 import shutil
 import subprocess
-import tempfile
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -17,10 +15,10 @@ from lib import loopfs, pages, sick
 from lib.cluster import Member
 from lib.node import BINARY
 from lib.orlop import Cluster, until
+from lib.pages import files, metric, start_promote
 from lib.slow_syncs import SlowSyncs
 
 COUNT = 1200
-PROMOTE_ROOT = pathlib.Path("/var/lib/ais/promote")
 SMALL = {f"{i:04}": random.Random(i).randbytes(i) for i in range(COUNT)}
 SOME = dict(list(SMALL.items())[1:301])
 
@@ -40,28 +38,6 @@ def fill(c: Cluster, bucket: str, objects: dict[str, bytes], props: dict[str, ob
 def contents(c: Cluster, bucket: str) -> dict[str, bytes]:
     with c.wire(timeout=60) as w:
         return {name: w.expect(w.get(bucket, name))[2] for name in w.names(bucket)}
-
-
-def metric(members: list[Member], name: str) -> int:
-    total = 0
-    for member in members:
-        with member.wire() as w:
-            total += int(float(re.findall(rf"^orlop_{name}\S* (\S+)", w.expect(w.request("GET", "/metrics"))[2].decode(), re.M)[0]))
-    return total
-
-
-@contextlib.contextmanager
-def files(objects: dict[str, bytes]) -> Iterator[pathlib.Path]:
-    PROMOTE_ROOT.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=PROMOTE_ROOT) as folder:
-        for name, data in objects.items():
-            pathlib.Path(folder, name).parent.mkdir(parents=True, exist_ok=True)
-            pathlib.Path(folder, name).write_bytes(data)
-        yield pathlib.Path(folder)
-
-
-def start_promote(c: Cluster, bucket: str, folder: pathlib.Path, **options: bool) -> str:
-    return pages.start(c, "POST", f"/v1/objects/{bucket}", "promote", {"src": str(folder), **options}, str(folder))
 
 
 @pytest.fixture(scope="module")

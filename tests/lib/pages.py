@@ -3,12 +3,19 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import hashlib
 import json
+import pathlib
 import re
+import tempfile
+from collections.abc import Iterator
 
+from lib.cluster import Member
 from lib.orlop import Cluster, until
 from lib.wire import Wire
+
+PROMOTE_ROOT = pathlib.Path("/var/lib/ais/promote")
 
 
 def start(c: Cluster, method: str, path: str, action: str, value: object, name: str = "") -> str:
@@ -19,6 +26,28 @@ def start(c: Cluster, method: str, path: str, action: str, value: object, name: 
 
 def start_copy(c: Cluster, source: str, destination: str, **options: object) -> str:
     return start(c, "POST", f"/v1/buckets/{source}?provider=ais&bck_to=ais/@%23/{destination}/", "copy-bck", options)
+
+
+def metric(members: list[Member], name: str) -> int:
+    total = 0
+    for member in members:
+        with member.wire() as w:
+            total += int(float(re.findall(rf"^orlop_{name}\S* (\S+)", w.expect(w.request("GET", "/metrics"))[2].decode(), re.M)[0]))
+    return total
+
+
+@contextlib.contextmanager
+def files(objects: dict[str, bytes]) -> Iterator[pathlib.Path]:
+    PROMOTE_ROOT.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=PROMOTE_ROOT) as folder:
+        for name, data in objects.items():
+            pathlib.Path(folder, name).parent.mkdir(parents=True, exist_ok=True)
+            pathlib.Path(folder, name).write_bytes(data)
+        yield pathlib.Path(folder)
+
+
+def start_promote(c: Cluster, bucket: str, folder: pathlib.Path, **options: bool) -> str:
+    return start(c, "POST", f"/v1/objects/{bucket}", "promote", {"src": str(folder), **options}, str(folder))
 
 
 def start_delete(c: Cluster, bucket: str) -> str:

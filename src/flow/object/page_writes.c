@@ -1,11 +1,12 @@
 /* flow/object/page_writes.c: pages of small writes (page.h), and both ends of the call that takes one to its owner.
  *
  * A page has the data in memory. It takes only writes that need no more than a checksum before their commit: no
- * encryption, no chunks and no file. docs/format/replica.md has the call. */
+ * encryption, no chunks, no slices, and no file with a version. docs/format/replica.md has the call. */
 #include "flow/object/page_writes.h"
 
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
+#include "flow/layout/layout.h"
 #include "flow/object/chunks.h"
 #include "flow/object/write.h"
 #include "flow/own/ask.h"
@@ -14,10 +15,13 @@
 #include "flow/own/specs.h"
 #include "flow/write/commit.h"
 #include "net/rpc_bulk_wire.h"
+#include "os/clock.h"
+#include "store/put_group.h"
 #include "store/unstored.h"
 
-#define PAGE_BYTES_MAX ((size_t)2 << 20)
-/* The data is in the page, in its put, read back, and in the messages for the holders. */
+#define PAGE_BYTES_MAX ((size_t)2 << 20) /* in records; files may have RPC_BULK_FILES_MAX */
+#define SLOW_NS (3 * NS_PER_SEC)         /* half of what an owner waits for its holders */
+/* The data is in the page, in its put and read back unless it gets a file, and in the messages for the holders. */
 #define COPIES_IN_MEMORY 6u
 #define BYTES_PER_NAME 8192u /* for a name's transaction */
 
@@ -31,11 +35,12 @@ struct flow_page {
         const struct snapshot *snap; /* of the begin */
         const struct bucket *bucket;
         struct flow_put_options options;
+        bool takes_files;
         /* The writes that are not committed yet: */
         const struct cluster_member *owner; /* null: this node */
         struct arena arena;
         struct http_charge charge;
-        size_t bytes;
+        size_t bytes, file_bytes;
         unsigned count;
         struct page_write writes[FLOW_PAGE_MAX];
 };
@@ -61,19 +66,15 @@ static struct err *begin_version(const struct flow_page *p, const struct bucket 
 {
         const struct flow_source data = flow__memory_source(w->data);
         struct put *put;
-        TRY(store_put_begin(p->node->store, &(struct obj_key){ b->bid, w->name },
-                            (int64_t)w->data.n, SPACE_FOR_CLIENT, &put));
-        struct err *e = store_put_write(put, w->data.p, w->data.n);
-        if (e != NULL) {
-                store_put_abort(put);
-                return e;
-        }
+        TRY(store_put_begin_grouped(p->node->store, &(struct obj_key){ b->bid, w->name }, w->data,
+                                    &put));
         m->options = (struct flow_put_options){ .size = (int64_t)w->data.n,
                                                 .custom = w->custom,
                                                 .custom_replace = p->options.custom_replace,
                                                 .cond = flow__write_cond(b, p->options.cond) };
         cksum_of(b->props.checksum.type, w->data.p, w->data.n, m->cksum);
         *ret = (struct flow_page_version){ .key = w->name,
+                                           .data = w->data,
                                            .version = { .data = data,
                                                         .put = put,
                                                         .options = &m->options,
@@ -82,9 +83,9 @@ static struct err *begin_version(const struct flow_page *p, const struct bucket 
         return NULL;
 }
 
-static void commit_here(struct flow_page *p)
+/* Commits the writes that are not done yet. */
+static void commit_under(struct flow_page *p, const struct snapshot *s)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
         const struct bucket *b = bucket_for_writes(p->node, s, p->bucket->bid);
         struct flow_page_version *versions = arena_alloc(&p->arena, p->count * sizeof(*versions));
         struct version_memory *memory = arena_alloc(&p->arena, p->count * sizeof(*memory));
@@ -93,12 +94,17 @@ static void commit_here(struct flow_page *p)
         if (b == NULL || versions == NULL || memory == NULL)
                 return;
         for (unsigned i = 0; i < p->count; i++) {
+                if (p->writes[i].result->done)
+                        continue;
                 AUTO_ERR struct err *e =
                         begin_version(p, b, &p->writes[i], &memory[i], &versions[begun]);
                 if (e == NULL)
                         results[begun++] = p->writes[i].result;
         }
+        int64_t began = clock_mono_ns();
         flow__commit_page(p->node, s, b, versions, begun, &p->arena);
+        if (p->file_bytes > 0 && clock_mono_ns() - began >= SLOW_NS) /* readers wait for pages */
+                store_pause_groups(p->node->store);
         for (unsigned i = 0; i < begun; i++) {
                 struct err *e = versions[i].err;
                 results[i]->done = versions[i].done && !store_is_unstored(e);
@@ -107,6 +113,16 @@ static void commit_here(struct flow_page *p)
                 else
                         err_free(e);
         }
+}
+
+/* Files take long enough to meet a change of the cluster metadata, such as the start of their own job. */
+static void commit_here(struct flow_page *p)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
+        commit_under(p, s);
+        AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(p->node->cluster);
+        if (now != s && p->file_bytes > 0)
+                commit_under(p, now);
 }
 
 /* ---- at another node ---- */
@@ -171,6 +187,8 @@ struct flow_page *flow_page_begin(struct node *n, uint64_t bid, const struct flo
         if (p == NULL)
                 return NULL;
         *p = (struct flow_page){ .node = n, .snap = snapshot_ref(s), .bucket = b, .options = *o };
+        p->takes_files = s->feature_level >= FEATURE_LEVEL_15 &&
+                         bucket_versions(&b->props) == VERSIONS_OFF && store_takes_groups(n->store);
         arena_init(&p->arena, 64 * 1024, 0);
         return p;
 }
@@ -185,10 +203,19 @@ const struct bucket *flow_page_bucket(const struct flow_page *p)
         return p->bucket;
 }
 
+static bool is_file(const struct flow_page *p, uint64_t size)
+{
+        return size > store_small_max(p->node->store);
+}
+
 bool flow__page_takes(const struct flow_page *p, uint64_t size)
 {
-        return size <= store_small_max(p->node->store) &&
-               flow_chunk_size(&p->bucket->props, size) == 0;
+        const struct store *store = p->node->store;
+        if (is_file(p, size) &&
+            (!p->takes_files || size > store_grouped_max(store) ||
+             flow__shape_for_write(p->snap, p->bucket, size, store_small_max(store)) != 0))
+                return false;
+        return flow_chunk_size(&p->bucket->props, size) == 0;
 }
 
 static void commit(struct flow_page *p)
@@ -198,12 +225,14 @@ static void commit(struct flow_page *p)
         arena_reset(&p->arena);
         http_budget_release(&p->charge);
         p->count = 0;
-        p->bytes = 0;
+        p->bytes = p->file_bytes = 0;
 }
 
-static bool has_room(struct flow_page *p, size_t bytes)
+static bool has_room(struct flow_page *p, size_t size, struct str custom)
 {
-        return p->count < FLOW_PAGE_MAX && p->bytes + bytes <= PAGE_BYTES_MAX &&
+        size_t in_file = is_file(p, size) ? size : 0, bytes = size + custom.n;
+        return p->count < FLOW_PAGE_MAX && p->bytes + bytes - in_file <= PAGE_BYTES_MAX &&
+               p->file_bytes + in_file <= RPC_BULK_FILES_MAX &&
                flow_take_spare_memory(p->node, &p->charge,
                                       COPIES_IN_MEMORY * bytes + BYTES_PER_NAME);
 }
@@ -214,10 +243,12 @@ static char *prepare_write(struct flow_page *p, struct str name, struct str cust
 {
         struct page_write *w = &p->writes[p->count];
         char *data = arena_alloc(&p->arena, size);
+        ASSERT(!ret->done);
         *w = (struct page_write){
                 str_arena(&p->arena, name), str_arena(&p->arena, custom), { data, size }, ret
         };
-        p->bytes += size + custom.n;
+        p->bytes += custom.n;
+        *(is_file(p, size) ? &p->file_bytes : &p->bytes) += size;
         ret->bytes = size;
         return w->name.p != NULL && w->custom.n == custom.n ? data : NULL;
 }
@@ -239,10 +270,10 @@ bool flow__page_add(struct flow_page *p, struct str name, struct str custom,
                 if (e != NULL)
                         return false;
         }
-        if (owner != p->owner || !has_room(p, size + custom.n)) {
+        if (owner != p->owner || !has_room(p, size, custom)) {
                 commit(p);
                 p->owner = owner;
-                if (!has_room(p, size + custom.n))
+                if (!has_room(p, size, custom))
                         return false;
         }
         char *memory = prepare_write(p, name, custom, size, ret);
@@ -307,7 +338,7 @@ static struct err *receive(struct flow_page *p, uint64_t bid, struct parcel_stre
                 TRY(object_stored_name_check(x.name));
                 size_t size = (size_t)x.meta.size;
                 if (p == NULL || !flow__page_takes(p, x.meta.size) || !is_plain(x.meta.custom) ||
-                    !has_room(p, size + x.meta.custom.n))
+                    !has_room(p, size, x.meta.custom))
                         continue;
                 char *data = prepare_write(p, x.name, x.meta.custom, size, &results[i]);
                 if (data == NULL)

@@ -78,12 +78,14 @@ static bool use_grant(struct flow_grant *g, uint64_t holder, uint64_t size)
         return atomic_fetch_sub(&g->bytes, (int64_t)size) >= (int64_t)size;
 }
 
-struct err *flow__admit(struct node *n, const struct snapshot *s, const struct bucket *b,
-                        struct str name, uint64_t size)
+/* *ret_granted: all holders have a grant that covers the size, or another write of that size. */
+static struct err *admit(struct node *n, const struct snapshot *s, const struct bucket *b,
+                         struct str name, uint64_t size, bool *ret_granted)
 {
         const struct placement *p = &s->placement;
         struct holders h = flow__holders(p, b, snapshot_digest(b, name));
-        if (h.n == 0 || !flow__is_self(s, p->ids[h.at[0]]))
+        *ret_granted = h.n > 0 && flow__is_self(s, p->ids[h.at[0]]);
+        if (!*ret_granted)
                 return NULL;
         size += RECORD_BYTES;
         unsigned lacking[BUCKET_COPIES_MAX], count = 0;
@@ -98,19 +100,25 @@ struct err *flow__admit(struct node *n, const struct snapshot *s, const struct b
                 return NULL;
         struct err *e = ask(n, s, lacking, count, &(struct obj_key){ b->bid, name }, size);
         task_wake_at(&n->work->grant_renewal, clock_mono_ns() + RENEW_EVERY_NS);
+        for (unsigned i = 0; i < count; i++)
+                *ret_granted &= n->work->grants[lacking[i] % FLOW_GRANTS].bytes >= (int64_t)size;
         return e;
+}
+
+struct err *flow__admit(struct node *n, const struct snapshot *s, const struct bucket *b,
+                        struct str name, uint64_t size)
+{
+        bool unused;
+        return admit(n, s, b, name, size, &unused);
 }
 
 /* Only a grant shows that the holder has inodes to spare. */
 bool flow__admit_file(struct node *n, const struct snapshot *s, const struct bucket *b,
                       struct str name, uint64_t size)
 {
-        AUTO_ERR struct err *e = flow__admit(n, s, b, name, size);
-        struct holders h = flow__holders(&s->placement, b, snapshot_digest(b, name));
-        bool granted = e == NULL;
-        for (unsigned i = 1; granted && i < h.n; i++)
-                granted = n->work->grants[h.at[i] % FLOW_GRANTS].bytes >= (int64_t)size;
-        return granted;
+        bool granted;
+        AUTO_ERR struct err *e = admit(n, s, b, name, size, &granted);
+        return e == NULL && granted;
 }
 
 struct err *flow__admit_repair(struct node *n, const struct snapshot *s, const struct bucket *b,

@@ -252,11 +252,13 @@ struct err *flow__send_state(struct node *n, const struct snapshot *s, const str
 }
 
 /* Returns the number of calls. An update that is too large for a shared call gets none. */
-static unsigned add_calls(const struct flow_update *u, struct rpc_request rq, struct buf *body, struct rpc_fan *calls)
+static unsigned add_calls(struct node *n, const struct flow_update *u, struct rpc_request rq,
+                          struct buf *body, struct rpc_fan *calls)
 {
+        size_t in_file = u->state.small.n > store_small_max(n->store) ? u->state.small.n : 0;
         flow__name_state_encode(&u->state, body);
         rq.body = buf_str(body);
-        if (body->bad || rq.target.n + rq.body.n > RPC_BULK_ITEM_MAX)
+        if (body->bad || rq.target.n + rq.body.n - in_file > RPC_BULK_ITEM_MAX)
                 return 0;
         for (unsigned i = 0; i < u->count; i++)
                 calls[i] = (struct rpc_fan){ .peer = cluster_peer_of(u->to[i]), .rq = rq };
@@ -294,7 +296,7 @@ static void send_page(struct node *n, const struct snapshot *s, struct flow_upda
         if (calls == NULL || e != NULL)
                 return;
         for (unsigned i = 0; i < count; i++)
-                first[i + 1] = first[i] + add_calls(list[i], rq, &bodies[i], calls + first[i]);
+                first[i + 1] = first[i] + add_calls(n, list[i], rq, &bodies[i], calls + first[i]);
         rpc_bulk_send(cluster_rpc(n->cluster), calls, first[count], PAGE_WAIT_NS);
         for (unsigned i = 0; i < count; i++) {
                 if (first[i + 1] - first[i] == list[i]->count && take_results(n, list[i], calls + first[i]))

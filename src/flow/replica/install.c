@@ -134,6 +134,11 @@ static struct err *stage_small(const struct installing *in, const struct parcel 
         bool old = head->meta.revision_epoch < in->epoch ||
                    (flow__is_doubtful(in->node) &&
                     date_now_ns() - head->meta.mtime_ns > WRITE_AGE_MAX_NS);
+        if (in->o->file != NULL && *in->o->file != NULL) {
+                *ret = *in->o->file;
+                *in->o->file = NULL;
+                return NULL;
+        }
         if (old || (in->purpose == SPACE_FOR_REPAIR && in->o->data.complete))
                 return stage_included(in, in->purpose, ret);
         if (in->state->small.n <= store_small_max(in->node->store))

@@ -14,6 +14,7 @@ struct install_options {
         bool merge;                        /* versions that are only here stay, if the head is the same */
         bool unconfirmed;                  /* the owner is about to send the result to the holders */
         uint64_t checked;                  /* the epoch under which the owner has checked it, or 0 */
+        struct staged **file; /* null, or the head's included data; set to null when it is taken */
         struct prefetch *prefetched;       /* data that need not be read again, or null */
 };
 /* Replaces the name here with `state`, atomically, at the gate of the snapshot's epoch. Data is

@@ -20,6 +20,7 @@
 #include "flow/replica/stage.h"
 #include "flow/replica/sync.h"
 #include "store/lost.h"
+#include "store/put_group.h"
 
 #define EPOCH_WAIT_NS NS_PER_SEC
 #define LOCK_WAIT_NS (5 * NS_PER_SEC)
@@ -161,10 +162,12 @@ struct update {
         struct install_options options;
         struct flow_claim claim;
         struct flow_install install;
+        struct staged *file; /* in a page: the head's data, unless it is small */
 };
 
 static void update_fini(struct update *u)
 {
+        store_staged_free(u->file);
         cluster_unpin(u->install.snap);
         arena_fini(&u->arena);
 }
@@ -177,9 +180,14 @@ static struct err *read_update(struct rpc_req *rq, bool fetch, struct str body, 
         TRY(RPC_READ(rq, fetch ? &flow__copy_spec : &flow__update_spec, &u->q));
         TRY(flow__name_state_decode(body, &u->arena, &u->state));
         TRY(flow__enter_bucket(rq->ctx, q->epoch, u->state.rows[0].bid, &u->install.snap, &u->install.bucket));
-        u->options = (struct install_options){ .from = fetch ? snapshot_member(u->install.snap, q->from) : NULL,
-                                               .data = { .complete = q->complete, .may_defer = q->may_defer, .for_client = q->for_client },
-                                               .is_write = true };
+        u->options =
+                (struct install_options){ .from = fetch ? snapshot_member(u->install.snap, q->from)
+                                                        : NULL,
+                                          .data = { .complete = q->complete,
+                                                    .may_defer = q->may_defer,
+                                                    .for_client = q->for_client },
+                                          .is_write = true,
+                                          .file = &u->file };
         u->install.state = &u->state;
         u->install.options = &u->options;
         u->install.claim = &u->claim;
@@ -321,9 +329,34 @@ static bool fits_page(struct node *n, const struct update *u)
         const struct name_state *state = &u->state;
         const struct parcel *head = &state->rows[0];
         bool may_fetch = u->q.complete && (state->n > 1 || (flow__row_has_data(&head->meta) && state->small.p == NULL));
-        return !may_fetch && state->ticket == 0 && state->small.n <= store_small_max(n->store) &&
+        return !may_fetch && state->ticket == 0 &&
                store_takes_pages(n->store, head->bid, !state->flat) &&
                flow__read_ahead_of_page(n, &(struct obj_key){ head->bid, head->name });
+}
+
+/* Makes the files of a page durable before it takes any lock. Updates whose files are not stored leave the page. */
+static void write_files(struct node *n, struct rpc_bulk_part *calls, struct update *updates,
+                        unsigned count)
+{
+        struct store_grouped files[RPC_BULK_MAX] = {};
+        bool takes_groups = store_takes_groups(n->store);
+        for (unsigned i = 0; i < count; i++) {
+                const struct parcel *head = updates[i].state.rows;
+                struct str data = updates[i].state.small;
+                if (!calls[i].done || data.n <= store_small_max(n->store))
+                        continue;
+                calls[i].done = false;
+                files[i].meta = &head->meta;
+                if (takes_groups)
+                        err_free(store_put_begin_grouped(n->store,
+                                                         &(struct obj_key){ head->bid, head->name },
+                                                         data, &files[i].put));
+        }
+        store_stage_group(files, count);
+        for (unsigned i = 0; i < count; i++) {
+                updates[i].file = files[i].staged;
+                calls[i].done |= files[i].is_stored;
+        }
 }
 
 /* An update that is busy, late or refused is left to do_update(), which waits for it or gives the reason. */
@@ -341,6 +374,7 @@ static void install_updates(struct rpc_bulk_part *calls, unsigned count)
                         break;
                 calls[read].done = fits_page(n, &updates[read]);
         }
+        write_files(n, calls, updates, read);
         for (unsigned i = 0; i < read; i++) {
                 struct update *u = &updates[i];
                 calls[i].done = calls[i].done && flow__try_claim(n, u->install.bucket->bid, u->state.rows[0].name, &u->claim);

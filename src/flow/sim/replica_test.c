@@ -97,7 +97,7 @@ static struct {
         int committed; /* the state that the innermost request made, or 0 */
         bool pages;    /* half of the writes are pages: test_pages.h */
         int *paged;    /* if the innermost request is a page: the state that it made of each name, or 0 */
-        unsigned shared_commits, shared_installs, unknown_in_pages;
+        unsigned shared_commits, shared_installs, unknown_in_pages, paged_files;
         unsigned acknowledged, refused, reads, lists, losses, purges, conversions, swept, drains, restored, large, returns;
         bool faults; /* of storage, in this seed */
         unsigned disks_away;        /* in test_homes.h */
@@ -307,6 +307,13 @@ WRAPPED(void, store_commit_page, (struct store *s, struct store_change *const *c
         __real_store_commit_page(s, changes, n, fn, arg);
 }
 
+/* A pause after a slow page would last into the next seeds. */
+WRAPPED(bool, store_takes_groups, (struct store * s))
+{
+        (void)s;
+        return true;
+}
+
 /* No disk is slow here, however busy the machine is. */
 WRAPPED(bool, sem_wait_for, (sem_t *s, int64_t patience_ns))
 {
@@ -482,8 +489,12 @@ static struct err *write_page(struct node *n, const struct bucket *b, bool delet
         struct flow_page *page = deletes ? NULL : flow_page_begin(n, b->bid, &(struct flow_put_options){ .custom_replace = true });
         for (unsigned i = 0; page != NULL && i < count; i++) {
                 char data[SLICED_SIZE];
-                const struct flow_source source = flow__memory_source((struct str){ data, fill(data, PUT_SMALL) });
-                require(flow__page_add(page, of[i]->name, STR_NONE, &source, &results[i]), "a page refuses small data");
+                bool is_file = rnd(2) == 0 && flow__page_takes(page, UINT64_C(2) * SMALL_MAX);
+                const struct flow_source source = flow__memory_source(
+                        (struct str){ data, fill(data, is_file ? PUT_FILE : PUT_SMALL) });
+                require(flow__page_add(page, of[i]->name, STR_NONE, &source, &results[i]),
+                        "a page refuses data that it takes");
+                sim.paged_files += is_file;
         }
         if (page != NULL)
                 flow_page_end(page);

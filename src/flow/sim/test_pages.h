@@ -150,7 +150,7 @@ static void test_page_schedules(void **state)
 {
         uint64_t first = env_or("ORLOP_TEST_SEED", 1), seeds = env_or("ORLOP_TEST_SEEDS", 60);
         (void)state;
-        sim.shared_commits = sim.shared_installs = sim.unknown_in_pages = 0;
+        sim.shared_commits = sim.shared_installs = sim.unknown_in_pages = sim.paged_files = 0;
         sim.pages = true;
         for (sim.seed = first; sim.seed < first + seeds; sim.seed++) {
                 w.random = hash_mix(sim.seed + (UINT64_C(1) << 40));
@@ -166,10 +166,12 @@ static void test_page_schedules(void **state)
                 finish();
         }
         sim.pages = false;
-        printf("%llu seeds with pages: %u at owners, %u at holders, %u unknown outcomes\n",
+        printf("%llu seeds with pages: %u at owners, %u at holders, %u unknown outcomes, %u "
+               "files\n",
                (unsigned long long)seeds, sim.shared_commits, sim.shared_installs,
-               sim.unknown_in_pages);
-        assert_true(seeds < 50 || (sim.shared_commits > 0 && sim.shared_installs > 0));
+               sim.unknown_in_pages, sim.paged_files);
+        assert_true(seeds < 50 ||
+                    (sim.shared_commits > 0 && sim.shared_installs > 0 && sim.paged_files > 0));
 }
 
 #endif

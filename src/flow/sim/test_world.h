@@ -32,6 +32,7 @@
 #include "flow/replica/routes.h"
 #include "flow/replica/shared.h"
 #include "flow/replica/stage.h"
+#include "store/put_group.h"
 #include "flow/single/corrupt.h"
 #include "flow/write/calls.h"
 #include "meta/placement.h"

@@ -21,6 +21,7 @@
 #include "meta/evictable.h"
 #include "os/stop.h"
 #include "store/faults.h"
+#include "store/put_group.h"
 #include "store/unstored.h"
 
 #define RETRY_NS (20 * NS_PER_MS)
@@ -57,8 +58,9 @@ static bool are_in_place(const struct layout_write *w, const struct snapshot *s,
 
 static void drop_carried(struct flow_txn *t)
 {
-        free(t->carried);
-        t->carried = NULL;
+        free(t->copy);
+        t->copy = NULL;
+        t->carried = STR_NONE;
         http_budget_release(&t->charge);
 }
 
@@ -71,13 +73,13 @@ static bool carries(struct flow_txn *t, const struct snapshot *s, const struct b
         if (s->feature_level < FEATURE_LEVEL_15 || s->placement.n < 2 || is_stored ||
             t->staging.ticket != 0 || data->size > CARRIED_MAX * store_small_max(t->node->store))
                 return false;
-        t->carried_size = (size_t)data->size;
-        if (flow__admit_file(t->node, s, b, name, data->size) &&
-            flow_take_spare_memory(t->node, &t->charge, 2 * t->carried_size))
-                t->carried = malloc(t->carried_size);
-        AUTO_ERR struct err *e = t->carried != NULL
-                                         ? flow__source_read(data, 0, t->carried, t->carried_size)
-                                         : err_static(ERR_NO_MEMORY);
+        size_t size = (size_t)data->size;
+        if (flow__admit_file(t->node, s, b, name, size) &&
+            flow_take_spare_memory(t->node, &t->charge, 2 * size))
+                t->copy = malloc(size);
+        t->carried = (struct str){ t->copy, size };
+        AUTO_ERR struct err *e = t->copy != NULL ? flow__source_read(data, 0, t->copy, size)
+                                                 : err_static(ERR_NO_MEMORY);
         if (e != NULL)
                 drop_carried(t);
         return e == NULL;
@@ -324,8 +326,8 @@ static struct err *describe_change(struct ending *x)
         state.flat = bucket_versions(&t->replicated->props) == VERSIONS_OFF && state.n == 1;
         state.whole = state.flat || !t->had_versions;
         state.ticket = t->staging.ticket;
-        if (t->carried != NULL && flow__row_has_data(head) && head->size == t->carried_size)
-                state.small = (struct str){ t->carried, t->carried_size };
+        if (t->carried.p != NULL && flow__row_has_data(head) && head->size == t->carried.n)
+                state.small = t->carried;
         else if (head->born == head->stamp.hlc || t->writes_head)
                 TRY(flow__local_small(t->node, &x->arena, &state));
         unsigned all = flow__other_holders(
@@ -613,6 +615,40 @@ static const struct flow_source *data_of(const struct flow_page_change *c)
         return c->write != NULL ? &c->write->data : NULL;
 }
 
+static bool has_file(struct node *n, const struct flow_page_change *c)
+{
+        return c->write != NULL && c->data.n > store_small_max(n->store);
+}
+
+/* A page stages nothing, so it leaves out data that cannot travel with its update. */
+static struct err *admit_in_page(struct flow_txn *t, const struct snapshot *s,
+                                 const struct bucket *b, const struct flow_page_change *c)
+{
+        struct str name = t->change.key.name;
+        if (!has_file(t->node, c))
+                return stage(t, b, name, data_of(c));
+        ASSERT(s->feature_level >= FEATURE_LEVEL_15 && c->data.n == c->write->data.size);
+        t->listed = &t->slices;
+        t->carried = c->data;
+        return !flow__is_replicated(s, b) || flow__admit_file(t->node, s, b, name, c->data.n)
+                       ? NULL
+                       : err_static(ERR_BUSY);
+}
+
+/* Makes the files durable. Changes whose files fail are left out. */
+static void write_files(struct node *n, struct flow_page_change *const *list, struct flow_txn *txns,
+                        unsigned count)
+{
+        struct store_grouped files[STORE_PAGE_MAX] = {};
+        for (unsigned i = 0; i < count; i++)
+                if (txns[i].in_page && has_file(n, list[i]))
+                        files[i] = (struct store_grouped){ .put = list[i]->write->put,
+                                                           .attrs = &list[i]->write->attrs };
+        store_put_group(files, count);
+        for (unsigned i = 0; i < count; i++)
+                txns[i].in_page &= files[i].put == NULL || files[i].is_stored;
+}
+
 /* Everything that can wait, for all changes, before the first lock is taken. A change that is ready has an ownership.
  * The next changes would wait as long as one that has failed, so they are left out. */
 static void prepare_page(struct node *n, const struct snapshot *s, const struct bucket *b,
@@ -623,14 +659,13 @@ static void prepare_page(struct node *n, const struct snapshot *s, const struct 
         unsigned staged = 0;
         for (; staged < count; staged++) {
                 struct flow_txn *t = &txns[staged];
-                const struct flow_source *data = data_of(list[staged]);
-                ASSERT(data == NULL || data->size <= store_small_max(n->store));
-                *t = txn_of(n, b, list[staged]->change.key.name, data);
-                AUTO_ERR struct err *e = stage(t, b, t->change.key.name, data);
+                *t = txn_of(n, b, list[staged]->change.key.name, data_of(list[staged]));
+                AUTO_ERR struct err *e = admit_in_page(t, s, b, list[staged]);
                 if (e != NULL)
                         break;
                 t->in_page = !reads_head || flow__read_ahead_of_page(n, &t->change.key);
         }
+        write_files(n, list, txns, staged);
         for (unsigned i = 0; i < staged; i++) { /* last, because it checks the fence */
                 AUTO_ERR struct err *e =
                         txns[i].in_page

@@ -24,9 +24,9 @@ struct flow_txn {
         struct flow_claim claim;
         struct name_change change;
         struct staging staging;
-        char *carried; /* null, or the data of a file that travels with the update */
-        size_t carried_size;
-        struct http_charge charge; /* for that data, and its message */
+        struct str carried; /* the data of a file that travels with the update, if p is not null */
+        char *copy;         /* the memory of that data, unless a page has it */
+        struct http_charge charge; /* for the copy, and its message */
         struct layout_write slices;
         struct layout_write *listed; /* by the record: `slices`, or those that came with the data */
         unsigned left_out; /* holders that have only a placeholder (struct sync_request) */
@@ -54,8 +54,9 @@ MUST_CHECK struct err *flow__txn_commit(struct node *n, const struct bucket *b, 
 MUST_CHECK struct err *flow__txn_delete(struct node *n, const struct bucket *b, struct str key, const struct obj_cond *cond);
 /* One transaction of a page (docs/design/pages.md). */
 struct flow_page_change {
-        struct store_change change; /* a PUT of small data, a DELETE or a MARKER; it gets the result */
+        struct store_change change; /* a PUT, a DELETE or a MARKER; it gets the result */
         struct flow_write *write;   /* of a PUT: `change` needs only its kind and key then */
+        struct str data;            /* of a PUT, whose put is from store_put_begin_grouped() */
         bool done;                  /* out; false: nothing has happened, and the put has not ended */
 };
 /* Whether changes of the bucket can be made in pages under this snapshot. */

@@ -231,7 +231,8 @@ void flow__commit_page(struct node *n, const struct snapshot *s, const struct bu
                 *c = committing_of(list[i].key, &list[i].version, list[i].version.put);
                 all[i].txn = (struct flow_page_change){ .change = { .kind = STORE_PUT,
                                                                     .key = { b->bid, c->key } },
-                                                        .write = &c->write };
+                                                        .write = &c->write,
+                                                        .data = list[i].data };
                 AUTO_ERR struct err *e = apply_settings(&c->write, b);
                 if (e == NULL && (e = admit(n, s, b, c, true)) == NULL)
                         txns[admitted++] = &all[i].txn;

@@ -23,9 +23,9 @@ struct flow_version {
 /* Commits it at the owner. Errors are bare. NOT_OWNER: nothing was done. */
 MUST_CHECK struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
                                     struct flow_version *v, struct arena *a);
-/* One version of a page. Its put has small data, and it has no condition on the old object but its absence. */
+/* One version of a page. Its put is from store_put_begin_grouped(), and it has no condition on the old object but its absence. */
 struct flow_page_version {
-        struct str key;
+        struct str key, data;
         struct flow_version version;
         bool done;       /* out; false: nothing has happened. The put is ended in any case. */
         struct err *err; /* out */

@@ -35,12 +35,12 @@ static bool take_descriptors(unsigned n)
         return false;
 }
 
-static struct err *write_one(struct content_dir *d, struct content_draft *f,
+static struct err *write_one(struct content_dir *d, struct content_draft *f, struct str data,
                              struct content_writer **ret)
 {
         struct content_writer *w;
-        TRY(content_writer_new(d, (int64_t)f->data.n, &w));
-        struct err *e = content_writer_write(w, f->data.p, f->data.n);
+        TRY(content_writer_new(d, (int64_t)data.n, &w));
+        struct err *e = content_writer_write(w, data.p, data.n);
         if (e == NULL)
                 e = content__writer_name(w, buf_str(&f->self));
         if (e != NULL) {
@@ -75,16 +75,22 @@ static struct err *sync_all(struct content_dir *d, struct content_writer *const 
 }
 
 struct err *content_write_group(struct content_dir *d, struct content_draft *files, unsigned n,
-                                bool fast)
+                                bool fast, content_data_fn *data, void *arg)
 {
+        AUTO_BUF struct buf bytes = BUF_INIT;
         struct content_writer *writers[CONTENT_GROUP_MAX];
         unsigned named = 0;
         struct err *e = NULL;
         ASSERT(n <= CONTENT_GROUP_MAX);
         if (!take_descriptors(n))
                 return err_static(ERR_BUSY);
-        while (named < n && (e = write_one(d, &files[named], &writers[named])) == NULL)
-                named++;
+        while (e == NULL && named < n) {
+                buf_clear(&bytes);
+                e = data(arg, named, &bytes);
+                if (e == NULL)
+                        e = write_one(d, &files[named], buf_str(&bytes), &writers[named]);
+                named += e == NULL;
+        }
         if (e == NULL && !fast)
                 e = sync_all(d, writers, n);
         for (unsigned i = 0; i < named; i++) {

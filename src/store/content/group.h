@@ -6,11 +6,14 @@
 #include "store/content/content.h"
 
 #define CONTENT_GROUP_MAX 128u
+#define CONTENT_GROUPED_BYTES_MAX ((uint64_t)1 << 20) /* a larger file repays its own syncs */
 
 struct content_draft {
-        struct buf data, self;
+        struct buf self;
         struct content_id id; /* out */
 };
+/* Appends the data of the i-th file. */
+typedef struct err *content_data_fn(void *arg, unsigned i, struct buf *to);
 /* Whether a group costs less than its single files here. Any thread; it does not block. */
 bool content_takes_groups(const struct content_dir *d);
 /* Makes that false for a minute. */
@@ -18,6 +21,6 @@ void content_pause_groups(struct content_dir *d);
 /* Writes and finishes at most CONTENT_GROUP_MAX files, as content_writer_finish() does with each. After an error none of
  * them exists. That error says nothing about the disk, because it may be another file's. */
 MUST_CHECK struct err *content_write_group(struct content_dir *d, struct content_draft *files,
-                                           unsigned n, bool fast);
+                                           unsigned n, bool fast, content_data_fn *data, void *arg);
 
 #endif

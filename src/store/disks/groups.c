@@ -1,4 +1,7 @@
-/* store/disks/groups.c: see groups.h. Each group is one call of a helper (handover.h), which owns the data. */
+/* store/disks/groups.c: see groups.h. Each group is one call of a helper (handover.h).
+ *
+ * A caller stops waiting for a disk that hangs, and its data then goes away. So the helper copies one file's data at a
+ * time, under a lock. A copy of all data for the call would cost a tenth of the CPU time, in page faults. */
 #include "store/disks/groups.h"
 
 #include "base/log_limit.h"
@@ -7,78 +10,120 @@
 /* A group of 8 MiB takes a hard disk a tenth of that. */
 #define SLOW_NS (2 * NS_PER_SEC)
 
-struct call {
-        struct disk_call base;
-        struct content_draft *drafts; /* heap */
+/* Shared by the caller and the helper. */
+struct group {
+        atomic_uint refs;
+        struct mutex lock;                              /* guards `data`, and what it points to */
+        struct str data[CONTENT_GROUP_MAX];             /* the caller's; null after it has left */
+        struct content_draft drafts[CONTENT_GROUP_MAX]; /* the helper's, until it has ended */
         unsigned n;
         bool fast;
 };
 
-static void draft_fini(struct content_draft *d)
+struct call {
+        struct disk_call base;
+        struct group *group;
+};
+
+static void group_unref(struct group *g)
 {
-        buf_fini(&d->data);
-        buf_fini(&d->self);
+        if (atomic_fetch_sub(&g->refs, 1) > 1)
+                return;
+        for (unsigned i = 0; i < g->n; i++)
+                buf_fini(&g->drafts[i].self);
+        mutex_fini(&g->lock);
+        free(g);
+}
+
+void disk_pause_groups(struct mountpath *mp)
+{
+        if (!content_takes_groups(mp->contents))
+                return;
+        log_info("%s: a group of files was slow, so bulk work syncs each file for a minute",
+                 mp->path);
+        content_pause_groups(mp->contents);
+}
+
+/* ---- the helper ---- */
+
+static struct err *copy_data(void *group, unsigned i, struct buf *to)
+{
+        struct group *g = group;
+        LOCK_SCOPE(&g->lock);
+        if (g->data[i].p == NULL)
+                return err_static(ERR_CANCELLED);
+        buf_adds(to, g->data[i]);
+        return buf_err(to);
 }
 
 static struct err *perform(void *call)
 {
-        struct call *c = call;
-        struct mountpath *mp = c->base.mp;
+        const struct call *c = call;
+        struct group *g = c->group;
         int64_t began = clock_mono_ns();
-        struct err *e = content_write_group(mp->contents, c->drafts, c->n, c->fast);
-        if (clock_mono_ns() - began >= SLOW_NS && content_takes_groups(mp->contents)) {
-                log_info("%s: a group of files was slow, so bulk work syncs each file for a minute",
-                         mp->path);
-                content_pause_groups(mp->contents);
-        }
+        struct err *e =
+                content_write_group(c->base.mp->contents, g->drafts, g->n, g->fast, copy_data, g);
+        if (clock_mono_ns() - began >= SLOW_NS)
+                disk_pause_groups(c->base.mp);
         return e;
-}
-
-static void free_drafts(struct call *c)
-{
-        for (unsigned i = 0; i < c->n; i++)
-                draft_fini(&c->drafts[i]);
-        free(c->drafts);
 }
 
 static void discard(void *call, bool succeeded)
 {
-        struct call *c = call;
-        for (unsigned i = 0; succeeded && i < c->n; i++)
-                err_free(content_remove(c->base.mp->contents, c->drafts[i].id));
-        free_drafts(c);
+        const struct call *c = call;
+        for (unsigned i = 0; succeeded && i < c->group->n; i++)
+                err_free(content_remove(c->base.mp->contents, c->group->drafts[i].id));
+        group_unref(c->group);
 }
 
-/* Takes the drafts of the first file's disk. Null: they were not written. */
-static struct handover *start(struct grouped_file *files, unsigned n, bool fast)
+/* ---- the caller ---- */
+
+struct started {
+        struct handover *call; /* null: nothing is written */
+        struct group *group;
+};
+
+/* Starts the group of the first file's disk, which takes the descriptions. */
+static struct started start(struct grouped_file *files, unsigned n, bool fast)
 {
         struct mountpath *mp = files[0].mp;
-        struct call c = { .base = { mp, perform, discard, .step = "disk sync" },
-                          .drafts = calloc(n, sizeof(*c.drafts)),
-                          .fast = fast };
-        for (struct grouped_file *f = files; c.drafts != NULL && f < files + n; f++)
+        struct group *g = mp->hangs_ns == 0 && mp->stuck_writes == 0 ? calloc(1, sizeof(*g)) : NULL;
+        if (g == NULL)
+                return (struct started){};
+        mutex_init(&g->lock, "disk group", RANK_LEAF);
+        g->refs = 2;
+        g->fast = fast;
+        for (struct grouped_file *f = files; f < files + n; f++)
                 if (f->mp == mp) {
-                        c.drafts[c.n++] = f->draft;
-                        f->draft = (struct content_draft){};
+                        g->data[g->n] = f->data;
+                        g->drafts[g->n++].self = f->self;
+                        f->self = (struct buf)BUF_INIT;
                 }
-        bool responds = mp->hangs_ns == 0 && mp->stuck_writes == 0;
-        struct handover *h = c.n > 0 && responds ? disk_start(&c.base, sizeof(c)) : NULL;
-        if (h == NULL)
-                free_drafts(&c);
-        return h;
+        const struct call c = { { mp, perform, discard, .step = "disk sync" }, g };
+        struct started s = { disk_start(&c.base, sizeof(c)), g };
+        if (s.call == NULL) {
+                g->refs = 1;
+                group_unref(g);
+        }
+        return s;
 }
 
-static void finish(struct handover *h, struct grouped_file *files, unsigned n)
+static void finish(struct started s, struct grouped_file *files, unsigned n)
 {
         struct call c;
-        struct err *e = disk_finish(h, &c.base, sizeof(c));
+        struct group *g = s.group;
+        struct err *e = disk_finish(s.call, &c.base, sizeof(c));
         for (unsigned i = 0, k = 0; e == NULL && i < n; i++)
                 if (files[i].mp == files[0].mp) {
-                        files[i].draft.id = c.drafts[k++].id;
+                        files[i].id = g->drafts[k++].id;
                         files[i].is_stored = true;
                 }
-        if (!c.base.abandoned)
-                free_drafts(&c);
+        mutex_lock(&g->lock);
+        memset(g->data, 0, sizeof(g->data));
+        mutex_unlock(&g->lock);
+        if (!c.base.abandoned) /* else discard() ends the helper's reference */
+                g->refs = 1;
+        group_unref(g);
         if (e != NULL && e->code != ERR_BUSY)
                 log_err_limited(LOG_INFO, LOG_FOLDER, e,
                                 "%s: a group of files is written again, one by one",
@@ -89,19 +134,19 @@ static void finish(struct handover *h, struct grouped_file *files, unsigned n)
 
 void disk_write_groups(struct grouped_file *files, unsigned n, bool fast)
 {
-        struct handover *calls[CONTENT_GROUP_MAX] = {}; /* at the first file of each disk */
-        bool has_call[STORE_MOUNTPATHS_MAX] = {};
+        struct started groups[CONTENT_GROUP_MAX] = {}; /* at the first file of each disk */
+        bool has_group[STORE_MOUNTPATHS_MAX] = {};
         ASSERT(n <= CONTENT_GROUP_MAX);
         for (unsigned i = 0; i < n; i++) {
                 files[i].is_stored = false;
-                if (files[i].mp == NULL || has_call[files[i].mp->index])
+                if (files[i].mp == NULL || has_group[files[i].mp->index])
                         continue;
-                has_call[files[i].mp->index] = true;
-                calls[i] = start(files + i, n - i, fast);
+                has_group[files[i].mp->index] = true;
+                groups[i] = start(files + i, n - i, fast);
         }
         for (unsigned i = 0; i < n; i++) {
-                if (calls[i] != NULL)
-                        finish(calls[i], files + i, n - i);
-                draft_fini(&files[i].draft);
+                if (groups[i].call != NULL)
+                        finish(groups[i], files + i, n - i);
+                buf_fini(&files[i].self);
         }
 }

@@ -7,12 +7,16 @@
 #include "store/engine.h"
 
 struct grouped_file {
-        struct mountpath *mp;       /* null: there is no file to write */
-        struct content_draft draft; /* the call frees its buffers */
-        bool is_stored;             /* out */
+        struct mountpath *mp; /* null: there is no file to write */
+        struct str data;      /* borrowed; not empty */
+        struct buf self;      /* the call frees it */
+        bool is_stored;       /* out */
+        struct content_id id; /* out */
 };
 /* Writes at most CONTENT_GROUP_MAX files, on all disks side by side. It is a first attempt: the caller writes a file
  * that is not stored on its own, and only that write judges the disk. */
 void disk_write_groups(struct grouped_file *files, unsigned n, bool fast);
+/* content_pause_groups(), with a line in the log. */
+void disk_pause_groups(struct mountpath *mp);
 
 #endif

@@ -19,7 +19,6 @@
 
 #define TRIES 16u /* of a copy that a newer write overtakes */
 #define WAITING_MAX 64u
-#define GROUPED_MAX ((uint64_t)1 << 20) /* a larger file repays its own syncs */
 
 static void remove_files(struct mountpath *mp, const struct record *r, unsigned n)
 {
@@ -238,17 +237,19 @@ static void write_groups(struct move *moves, unsigned n)
                 struct move *m = &moves[i];
                 if (!m->is_grouped)
                         continue;
-                files[i].draft.data = m->small;
-                m->small = (struct buf)BUF_INIT;
-                record_self_encode(&m->key, &m->record, &files[i].draft.self);
-                files[i].mp = files[i].draft.self.bad ? NULL : m->to;
+                files[i].data = buf_str(&m->small);
+                record_self_encode(&m->key, &m->record, &files[i].self);
+                files[i].mp = files[i].self.bad ? NULL : m->to;
         }
         disk_write_groups(files, n, false);
         for (unsigned i = 0; i < n; i++) {
                 struct move *m = &moves[i];
+                if (!m->is_grouped)
+                        continue;
+                buf_fini(&m->small);
                 if (files[i].is_stored)
-                        m->record.id = files[i].draft.id;
-                else if (m->is_grouped)
+                        m->record.id = files[i].id;
+                else
                         m->err = copy_files(m->from, m->to, &m->key, &m->record, false, &m->chunks);
         }
 }
@@ -262,8 +263,8 @@ static struct err *prepare(struct move *m)
         bool spread = record_is_spread(r);
         if (spread || record_is_shared(m->from, &m->key, r))
                 return link_files(m->from, m->to, &m->key, r, spread || chunk_links_anywhere(m->from->store, &m->key, r->size), &m->chunks);
-        if (m->may_group && r->where == RECORD_FILE && r->size > 0 && r->size <= GROUPED_MAX &&
-            content_takes_groups(m->to->contents))
+        if (m->may_group && r->where == RECORD_FILE && r->size > 0 &&
+            r->size <= CONTENT_GROUPED_BYTES_MAX && content_takes_groups(m->to->contents))
                 return read_for_group(m);
         return copy_files(m->from, m->to, &m->key, r, false, &m->chunks);
 }
