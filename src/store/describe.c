@@ -7,17 +7,22 @@
 
 #define ROUNDS_MAX 16
 
+void store__description(const struct obj_key *key, const struct record *r, struct buf *to)
+{
+        char raw[RECORD_KEY_MAX];
+
+        buf_addc(to, RECORD_SELF_OBJECT);
+        buf_add_u64(to, key->bid);
+        buf_add_lstr(to, key->name);
+        record_encode(record_key_bound(key->bid, key->name, raw), r, to);
+}
+
 struct err *store__describe(struct mountpath *mp, const struct obj_key *key, const struct record *r,
                             struct content_id id, bool fast)
 {
         AUTO_BUF struct buf self = BUF_INIT;
-        char raw[RECORD_KEY_MAX];
 
-        /* As record_self_encode(), without its limit on the length. */
-        buf_addc(&self, RECORD_SELF_OBJECT);
-        buf_add_u64(&self, key->bid);
-        buf_add_lstr(&self, key->name);
-        record_encode(record_key_bound(key->bid, key->name, raw), r, &self);
+        store__description(key, r, &self);
         TRY(buf_err(&self));
         return disk_set_self(mp, id, buf_str(&self), fast);
 }

@@ -13,6 +13,8 @@ static inline bool store__footer_may_lack(struct str custom)
 {
         return custom.n > RECORD_SELF_MAX - 2 * RECORD_KEY_MAX;
 }
+/* As record_self_encode(), without its limit on the length. */
+void store__description(const struct obj_key *key, const struct record *r, struct buf *to);
 /* Replaces the description of the file `id` with the whole record. */
 MUST_CHECK struct err *store__describe(struct mountpath *mp, const struct obj_key *key,
                                        const struct record *r, struct content_id id, bool fast);

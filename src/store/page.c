@@ -95,8 +95,11 @@ static struct err *outcome_of(const struct page *p, struct store_change *c,
                               const struct commit_op *op)
 {
         c->result = op->result;
-        if (c->kind == STORE_PUT)
+        if (c->kind == STORE_PUT) { /* a version's ID is known only now */
+                c->lacks_description = !op->err && op->where == RECORD_FILE && !op->result.noop &&
+                                       c->attrs->keep != VERSIONS_OFF;
                 store__put_committed(c->put, op);
+        }
         if (c->kind == STORE_REPLACE)
                 store__rows_committed(c->rows, c->nrows, op->err);
         if (c->kind == STORE_DELETE)

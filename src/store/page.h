@@ -32,6 +32,7 @@ struct store_change {
         uint64_t epoch;           /* CONFIRM */
         struct err *err;          /* out; the caller owns it */
         struct put_result result; /* out: PUT, MARKER */
+        bool lacks_description;   /* out: PUT; store_describe_group() must follow */
 };
 
 /* Whether changes of the bucket can share a commit now. They cannot with a mirror, during a resilver, and with

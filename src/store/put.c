@@ -568,7 +568,7 @@ bool store__small_put_op(struct put *p, struct mp_set *set, const struct put_att
                 return true;
         ret->where = RECORD_FILE;
         ret->id = p->file;
-        return store__set_choose(set, obj_key_digest(&p->key)) == p->mp && a->keep == VERSIONS_OFF;
+        return store__set_choose(set, obj_key_digest(&p->key)) == p->mp;
 }
 
 /* Commits within the set; *ret_mp is where the content lies now. */

@@ -4,7 +4,7 @@
 #include "store/commit/staged.h"
 #include "store/describe.h"
 #include "store/disks/groups.h"
-#include "store/page.h"
+#include "store/find.h"
 #include "store/put.h"
 #include "store/upload/upload.h"
 
@@ -32,10 +32,10 @@ void store_pause_groups(struct store *s)
 }
 
 struct err *store_put_begin_grouped(struct store *s, const struct obj_key *key, struct str data,
-                                    struct put **ret)
+                                    enum space_purpose purpose, struct put **ret)
 {
         struct put *p;
-        TRY(store_put_begin(s, key, (int64_t)data.n, SPACE_FOR_CLIENT, &p));
+        TRY(store_put_begin(s, key, (int64_t)data.n, purpose, &p));
         struct err *e = NULL;
         if (data.n <= s->o.small_max) {
                 e = store_put_write(p, data.p, data.n);
@@ -52,14 +52,12 @@ struct err *store_put_begin_grouped(struct store *s, const struct obj_key *key, 
         return e;
 }
 
-/* Takes one of the disk's inodes. A file whose footer cannot describe it needs a second file after the
- * commit, with syncs of its own, and is left to a single write. */
+/* Takes one of the disk's inodes. A file whose metadata is too long for its footer is left to a single write. */
 static struct grouped_file draft_of(struct put *p, const struct put_attrs *a)
 {
         struct grouped_file f = {};
         bool gets_chunks = p->plan.from > 0 && p->size >= p->plan.from;
-        bool is_described = a->keep == VERSIONS_OFF && !a->rewrites && a->layout == 0 &&
-                            !store__footer_may_lack(a->custom);
+        bool is_described = !a->rewrites && a->layout == 0 && !store__footer_may_lack(a->custom);
         ASSERT(p->grouped == PUT_GROUP_AWAITED);
         p->grouped = PUT_GROUP_ENDED;
         if (gets_chunks || !is_described)
@@ -131,4 +129,59 @@ void store_stage_group(struct store_grouped *list, unsigned n)
                 x->is_stored = x->staged != NULL;
                 store_put_abort(x->put);
         }
+}
+
+/* ---- the descriptions of versions ---- */
+
+/* A later write may have made it an older version. NOT_FOUND: it is gone. */
+static struct err *draft_description(struct mp_set *set, const struct store_change *c,
+                                     struct obj_key *key, char memory[static OBJECT_KEY_MAX],
+                                     struct stamp *ret_stamp, struct grouped_file *ret)
+{
+        AUTO_BUF struct buf text = BUF_INIT;
+        uint64_t born = c->result.stamp.hlc;
+        struct mountpath *mp;
+        struct record r;
+        *key = c->key;
+        TRY(store__record_get(set, key, true, &text, &r, &mp));
+        if (record_born(&r) != born) {
+                key->name = object_version_key(c->key.name, born, memory);
+                buf_clear(&text);
+                TRY(store__record_get(set, key, false, &text, &r, &mp));
+        }
+        if (r.where != RECORD_FILE)
+                return err_static(ERR_NOT_FOUND);
+        store__description(key, &r, &ret->self);
+        TRY(buf_err(&ret->self));
+        *ret_stamp = r.stamp;
+        ret->mp = mp;
+        ret->id = r.id;
+        return NULL;
+}
+
+void store_describe_group(struct store *s, struct store_change *const *changes, unsigned n)
+{
+        struct grouped_file files[STORE_PAGE_MAX] = {};
+        struct described {
+                struct obj_key key;
+                struct stamp stamp;
+                char memory[OBJECT_KEY_MAX];
+        };
+        unsigned lacking = 0;
+        ASSERT(n <= STORE_PAGE_MAX);
+        for (unsigned i = 0; i < n; i++)
+                lacking += changes[i]->lacks_description;
+        AUTO_FREE struct described *list = lacking > 0 ? calloc(n, sizeof(*list)) : NULL;
+        if (list == NULL)
+                return;
+        struct mp_set *set = store__set_enter(s);
+        for (unsigned i = 0; i < n; i++)
+                if (changes[i]->lacks_description)
+                        err_free(draft_description(set, changes[i], &list[i].key, list[i].memory,
+                                                   &list[i].stamp, &files[i]));
+        disk_describe_groups(files, n);
+        store__set_leave(set);
+        for (unsigned i = 0; i < n; i++)
+                if (files[i].mp != NULL && !files[i].is_stored)
+                        upload_describe(s, &list[i].key, list[i].stamp, files[i].id, false);
 }

@@ -4,7 +4,7 @@
 #ifndef ORLOP_STORE_PUT_GROUP_H
 #define ORLOP_STORE_PUT_GROUP_H
 
-#include "store/names.h"
+#include "store/page.h"
 
 /* The largest data that gets its file in a group. */
 uint64_t store_grouped_max(const struct store *s);
@@ -16,7 +16,8 @@ void store_pause_groups(struct store *s);
 /* Begins a put that has all of its data. Data above store_small_max() is borrowed until one of the following calls,
  * without which the put cannot be committed. */
 MUST_CHECK struct err *store_put_begin_grouped(struct store *s, const struct obj_key *key,
-                                               struct str data, struct put **ret);
+                                               struct str data, enum space_purpose purpose,
+                                               struct put **ret);
 struct store_grouped {
         struct put *put;               /* null: there is nothing to write */
         const struct put_attrs *attrs; /* store_put_group(): those of the commit */
@@ -28,5 +29,8 @@ struct store_grouped {
 void store_put_group(struct store_grouped *list, unsigned n);
 /* The same for store_put_stage(). It ends all puts. */
 void store_stage_group(struct store_grouped *list, unsigned n);
+/* After store_commit_page(): writes the descriptions that the files of new versions need for fsck. A failure is only
+ * logged, and the next scrub tries again. */
+void store_describe_group(struct store *s, struct store_change *const *changes, unsigned n);
 
 #endif

@@ -220,9 +220,10 @@ bool flow_page_add_copy(struct flow_page *p, const struct bucket *from, struct s
         if (e != NULL)
                 return false;
         const struct flow_source source = flow__source_of(&c.src);
-        bool added = flow__page_takes(p, source.size) && !flow_is_encrypted(&c.src.meta) &&
+        bool added = flow__page_takes(p, c.src.meta.custom, source.size) &&
                      (e = describe(n, from, from_name, flow_page_bucket(p), to_name, &c, &ret->loss)) == NULL &&
                      flow__page_add(p, to_name, c.custom, &source, ret);
+        ret->bytes = flow_plain_size(&c.src.meta);
         close_source(&c);
         return added;
 }

@@ -1,11 +1,9 @@
 /* flow/object/page_writes.c: pages of small writes (page.h), and both ends of the call that takes one to its owner.
  *
- * A page has the data in memory. It takes only writes that need no more than a checksum before their commit: no
- * encryption, no chunks, no slices, and no file with a version. docs/format/replica.md has the call. */
+ * A page has the data in memory, so it takes no writes that get chunks or slices. The owner encrypts.
+ * docs/format/replica.md has the call. */
 #include "flow/object/page_writes.h"
 
-#include "flow/crypt/data_key.h"
-#include "flow/crypt/plaintext.h"
 #include "flow/layout/layout.h"
 #include "flow/object/chunks.h"
 #include "flow/object/write.h"
@@ -14,6 +12,7 @@
 #include "flow/own/spare_memory.h"
 #include "flow/own/specs.h"
 #include "flow/write/commit.h"
+#include "flow/write/encrypt.h"
 #include "net/rpc_bulk_wire.h"
 #include "os/clock.h"
 #include "store/put_group.h"
@@ -21,7 +20,8 @@
 
 #define PAGE_BYTES_MAX ((size_t)2 << 20) /* in records; files may have RPC_BULK_FILES_MAX */
 #define SLOW_NS (3 * NS_PER_SEC)         /* half of what an owner waits for its holders */
-/* The data is in the page, in its put and read back unless it gets a file, and in the messages for the holders. */
+/* The data is in the page, in its ciphertext, in its put and read back unless it gets a file, and in the messages
+ * for the holders. */
 #define COPIES_IN_MEMORY 6u
 #define BYTES_PER_NAME 8192u /* for a name's transaction */
 
@@ -45,11 +45,19 @@ struct flow_page {
         struct page_write writes[FLOW_PAGE_MAX];
 };
 
-static const struct bucket *bucket_for_writes(struct node *n, const struct snapshot *s,
-                                              uint64_t bid)
+static bool is_file(const struct flow_page *p, uint64_t size)
 {
-        const struct bucket *b = flow__bucket_for_page(n, s, bid);
-        return b != NULL && flow_bucket_encryption(n, b).kind == ENCRYPTION_NONE ? b : NULL;
+        return size > store_small_max(p->node->store);
+}
+
+static bool takes_stored(const struct flow_page *p, uint64_t size)
+{
+        const struct store *store = p->node->store;
+        if (is_file(p, size) &&
+            (!p->takes_files || size > store_grouped_max(store) ||
+             flow__shape_for_write(p->snap, p->bucket, size, store_small_max(store)) != 0))
+                return false;
+        return flow_chunk_size(&p->bucket->props, size) == 0;
 }
 
 /* ---- at the owner ---- */
@@ -60,22 +68,25 @@ struct version_memory {
         char cksum[CKSUM_HEX_MAX];
 };
 
-static struct err *begin_version(const struct flow_page *p, const struct bucket *b,
+static struct err *begin_version(struct flow_page *p, const struct bucket *b,
                                  const struct page_write *w, struct version_memory *m,
                                  struct flow_page_version *ret)
 {
-        const struct flow_source data = flow__memory_source(w->data);
+        struct str data = w->data, custom = w->custom;
         struct put *put;
-        TRY(store_put_begin_grouped(p->node->store, &(struct obj_key){ b->bid, w->name }, w->data,
-                                    &put));
-        m->options = (struct flow_put_options){ .size = (int64_t)w->data.n,
-                                                .custom = w->custom,
+        TRY(flow__encrypt_in_memory(p->node, b, &data, &custom, &p->arena));
+        if (!takes_stored(p, data.n)) /* encryption has just been enabled */
+                return err_static(ERR_TOO_LARGE);
+        TRY(store_put_begin_grouped(p->node->store, &(struct obj_key){ b->bid, w->name }, data,
+                                    SPACE_FOR_CLIENT, &put));
+        m->options = (struct flow_put_options){ .size = (int64_t)data.n,
+                                                .custom = custom,
                                                 .custom_replace = p->options.custom_replace,
                                                 .cond = flow__write_cond(b, p->options.cond) };
-        cksum_of(b->props.checksum.type, w->data.p, w->data.n, m->cksum);
+        cksum_of(b->props.checksum.type, data.p, data.n, m->cksum);
         *ret = (struct flow_page_version){ .key = w->name,
-                                           .data = w->data,
-                                           .version = { .data = data,
+                                           .data = data,
+                                           .version = { .data = flow__memory_source(data),
                                                         .put = put,
                                                         .options = &m->options,
                                                         .cksum_type = b->props.checksum.type,
@@ -86,7 +97,7 @@ static struct err *begin_version(const struct flow_page *p, const struct bucket 
 /* Commits the writes that are not done yet. */
 static void commit_under(struct flow_page *p, const struct snapshot *s)
 {
-        const struct bucket *b = bucket_for_writes(p->node, s, p->bucket->bid);
+        const struct bucket *b = flow__bucket_for_page(p->node, s, p->bucket->bid);
         struct flow_page_version *versions = arena_alloc(&p->arena, p->count * sizeof(*versions));
         struct version_memory *memory = arena_alloc(&p->arena, p->count * sizeof(*memory));
         struct flow_page_result *results[FLOW_PAGE_MAX];
@@ -182,13 +193,12 @@ struct flow_page *flow_page_begin(struct node *n, uint64_t bid, const struct flo
 {
         ASSERT(o->cond.kind == COND_NONE || o->cond.kind == COND_ABSENT);
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct bucket *b = bucket_for_writes(n, s, bid);
+        const struct bucket *b = flow__bucket_for_page(n, s, bid);
         struct flow_page *p = b != NULL ? malloc(sizeof(*p)) : NULL;
         if (p == NULL)
                 return NULL;
         *p = (struct flow_page){ .node = n, .snap = snapshot_ref(s), .bucket = b, .options = *o };
-        p->takes_files = s->feature_level >= FEATURE_LEVEL_15 &&
-                         bucket_versions(&b->props) == VERSIONS_OFF && store_takes_groups(n->store);
+        p->takes_files = s->feature_level >= FEATURE_LEVEL_15 && store_takes_groups(n->store);
         arena_init(&p->arena, 64 * 1024, 0);
         return p;
 }
@@ -203,19 +213,10 @@ const struct bucket *flow_page_bucket(const struct flow_page *p)
         return p->bucket;
 }
 
-static bool is_file(const struct flow_page *p, uint64_t size)
+bool flow__page_takes(const struct flow_page *p, struct str custom, uint64_t size)
 {
-        return size > store_small_max(p->node->store);
-}
-
-bool flow__page_takes(const struct flow_page *p, uint64_t size)
-{
-        const struct store *store = p->node->store;
-        if (is_file(p, size) &&
-            (!p->takes_files || size > store_grouped_max(store) ||
-             flow__shape_for_write(p->snap, p->bucket, size, store_small_max(store)) != 0))
-                return false;
-        return flow_chunk_size(&p->bucket->props, size) == 0;
+        return size <= store_grouped_max(p->node->store) &&
+               takes_stored(p, flow__stored_size(p->node, p->bucket, custom, size));
 }
 
 static void commit(struct flow_page *p)
@@ -253,17 +254,12 @@ static char *prepare_write(struct flow_page *p, struct str name, struct str cust
         return w->name.p != NULL && w->custom.n == custom.n ? data : NULL;
 }
 
-static bool is_plain(struct str custom)
-{
-        return store_custom_get(custom, STR(CUSTOM_SEALED)).n == 0;
-}
-
 bool flow__page_add(struct flow_page *p, struct str name, struct str custom,
                     const struct flow_source *data, struct flow_page_result *ret)
 {
         const struct cluster_member *owner = NULL;
         size_t size = (size_t)data->size;
-        if (!flow__page_takes(p, data->size) || !is_plain(custom))
+        if (!flow__page_takes(p, custom, data->size))
                 return false;
         if (!snapshot_owns(p->snap, snapshot_digest(p->bucket, name))) {
                 AUTO_ERR struct err *e = flow__owner_of(p->snap, p->bucket, name, &owner);
@@ -337,7 +333,7 @@ static struct err *receive(struct flow_page *p, uint64_t bid, struct parcel_stre
                                        "a page has too many writes, or one without object data");
                 TRY(object_stored_name_check(x.name));
                 size_t size = (size_t)x.meta.size;
-                if (p == NULL || !flow__page_takes(p, x.meta.size) || !is_plain(x.meta.custom) ||
+                if (p == NULL || !flow__page_takes(p, x.meta.custom, x.meta.size) ||
                     !has_room(p, size, x.meta.custom))
                         continue;
                 char *data = prepare_write(p, x.name, x.meta.custom, size, &results[i]);

@@ -8,8 +8,8 @@
 
 /* The node that fills it. */
 struct node *flow__page_node(const struct flow_page *p);
-/* Whether data of this size can be in the page. */
-bool flow__page_takes(const struct flow_page *p, uint64_t size);
+/* Whether data of this size, and with this metadata, can be in the page. */
+bool flow__page_takes(const struct flow_page *p, struct str custom, uint64_t size);
 /* Reads the data, and adds a write. The strings are copied. False: it is left out. */
 bool flow__page_add(struct flow_page *p, struct str name, struct str custom,
                     const struct flow_source *data, struct flow_page_result *ret);

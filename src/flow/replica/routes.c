@@ -350,7 +350,7 @@ static void write_files(struct node *n, struct rpc_bulk_part *calls, struct upda
                 if (takes_groups)
                         err_free(store_put_begin_grouped(n->store,
                                                          &(struct obj_key){ head->bid, head->name },
-                                                         data, &files[i].put));
+                                                         data, SPACE_FOR_CLIENT, &files[i].put));
         }
         store_stage_group(files, count);
         for (unsigned i = 0; i < count; i++) {

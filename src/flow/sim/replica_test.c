@@ -489,7 +489,7 @@ static struct err *write_page(struct node *n, const struct bucket *b, bool delet
         struct flow_page *page = deletes ? NULL : flow_page_begin(n, b->bid, &(struct flow_put_options){ .custom_replace = true });
         for (unsigned i = 0; page != NULL && i < count; i++) {
                 char data[SLICED_SIZE];
-                bool is_file = rnd(2) == 0 && flow__page_takes(page, UINT64_C(2) * SMALL_MAX);
+                bool is_file = rnd(2) == 0 && flow__page_takes(page, STR_NONE, UINT64_C(2) * SMALL_MAX);
                 const struct flow_source source = flow__memory_source(
                         (struct str){ data, fill(data, is_file ? PUT_FILE : PUT_SMALL) });
                 require(flow__page_add(page, of[i]->name, STR_NONE, &source, &results[i]),

@@ -716,6 +716,7 @@ void flow__txn_page(struct node *n, const struct snapshot *s, const struct bucke
         }
         store_commit_page(n->store, commits, begun, end_committed, &p);
         end_page(&p);
+        store_describe_group(n->store, commits, begun);
 }
 
 /* ---- reads ---- */

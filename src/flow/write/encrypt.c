@@ -51,6 +51,12 @@ void flow__cipher_fini(struct write_cipher *c)
 
 /* ---- at the owner ---- */
 
+static bool gets_encrypted(const struct encryption *by, struct str custom)
+{
+        return by->kind != ENCRYPTION_NONE &&
+               flow_object_encryption(custom).kind == ENCRYPTION_NONE;
+}
+
 /* The job rewrap-keys cannot see this write, so an outdated data key is wrapped again here.
  * *custom then refers to `memory`. */
 static struct err *refresh_key(struct node *n, bool encrypted, struct str *custom,
@@ -83,9 +89,24 @@ static struct err *refresh_key(struct node *n, bool encrypted, struct str *custo
         return buf_err(memory);
 }
 
+/* Encrypts a whole source under a new key. `custom` becomes `ret_custom`. */
+static struct err *encrypt_source(struct node *n, const struct encryption *by,
+                                  const struct flow_source *data, enum cksum_type type,
+                                  struct str custom, sink_fn *sink, void *arg,
+                                  struct buf *ret_custom)
+{
+        AUTO_KEY struct data_key key;
+        __attribute__((cleanup(flow__cipher_fini))) struct write_cipher cipher = {};
+        char plain[CKSUM_HEX_MAX];
+        TRY(flow_key_new(n, by, NULL, false, &key));
+        TRY(flow__cipher_begin(&cipher, &key, type, sink, arg));
+        TRY(flow__source_each(data, flow__cipher_write, &cipher));
+        cksum_final(cipher.plain, plain);
+        return flow__cipher_end(&cipher, plain, custom, ret_custom);
+}
+
 /* The ciphertext of a write that has arrived as plaintext. All zero: there is none. */
 struct late_encryption {
-        struct write_cipher cipher;
         struct put *put;
         struct cksum_ctx *stored;
         char cksum[CKSUM_HEX_MAX];
@@ -94,7 +115,6 @@ struct late_encryption {
 
 static void late_fini(struct late_encryption *l)
 {
-        flow__cipher_fini(&l->cipher);
         store_put_abort(l->put);
         cksum_free(l->stored);
         buf_fini(&l->custom);
@@ -111,17 +131,12 @@ static struct err *encrypt_late(struct node *n, const struct obj_key *key,
                                 const struct encryption *by, const struct flow_version *v,
                                 struct late_encryption *l)
 {
-        AUTO_KEY struct data_key data_key;
-        char plain[CKSUM_HEX_MAX];
-        TRY(flow_key_new(n, by, NULL, false, &data_key));
         l->stored = cksum_new(v->cksum_type);
         if (l->stored == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(flow__store_put_begin(n, key, (int64_t)s3_sealed_size(v->data.size), &l->put));
-        TRY(flow__cipher_begin(&l->cipher, &data_key, v->cksum_type, write_ciphertext, l));
-        TRY(flow__source_each(&v->data, flow__cipher_write, &l->cipher));
-        cksum_final(l->cipher.plain, plain);
-        TRY(flow__cipher_end(&l->cipher, plain, v->options->custom, &l->custom));
+        TRY(encrypt_source(n, by, &v->data, v->cksum_type, v->options->custom, write_ciphertext, l,
+                           &l->custom));
         cksum_final(l->stored, l->cksum);
         return NULL;
 }
@@ -174,11 +189,50 @@ struct err *flow__commit_with_current_key(struct node *n, const struct bucket *b
                                           bool encrypted, struct flow_version *v, struct arena *a)
 {
         const struct encryption by = flow_bucket_encryption(n, b);
-        if (encrypted || by.kind == ENCRYPTION_NONE ||
-            flow_object_encryption(v->options->custom).kind != ENCRYPTION_NONE)
+        if (encrypted || !gets_encrypted(&by, v->options->custom))
                 return commit_rewrapped(n, b, name, encrypted, v, a);
         /* Encryption was enabled while the data arrived, and the job `encrypt` may have finished. */
         struct err *e = commit_encrypted(n, b, name, &by, v, a);
         store_put_abort(v->put);
         return e;
+}
+
+/* ---- in a page ---- */
+
+uint64_t flow__stored_size(struct node *n, const struct bucket *b, struct str custom, uint64_t size)
+{
+        const struct encryption by = flow_bucket_encryption(n, b);
+        return gets_encrypted(&by, custom) ? s3_sealed_size(size) : size;
+}
+
+static struct err *write_memory(void *cursor, const void *p, size_t n)
+{
+        char **at = cursor;
+        *at = mempcpy(*at, p, n);
+        return NULL;
+}
+
+struct err *flow__encrypt_in_memory(struct node *n, const struct bucket *b, struct str *data,
+                                    struct str *custom, struct arena *a)
+{
+        AUTO_BUF struct buf changed = BUF_INIT;
+        const struct encryption by = flow_bucket_encryption(n, b);
+        if (gets_encrypted(&by, *custom)) {
+                const struct flow_source plain = flow__memory_source(*data);
+                size_t size = (size_t)s3_sealed_size(data->n);
+                char *sealed = arena_alloc(a, size), *at = sealed;
+                if (sealed == NULL)
+                        return err_static(ERR_NO_MEMORY);
+                TRY(encrypt_source(n, &by, &plain, b->props.checksum.type, *custom, write_memory,
+                                   &at, &changed));
+                ASSERT(at == sealed + size);
+                *data = (struct str){ sealed, size };
+        } else {
+                struct str unused = *custom;
+                TRY(refresh_key(n, false, &unused, &changed));
+        }
+        if (changed.n == 0)
+                return NULL;
+        *custom = str_arena(a, buf_str(&changed));
+        return custom->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }

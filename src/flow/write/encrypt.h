@@ -33,4 +33,13 @@ MUST_CHECK struct err *flow__commit_with_current_key(struct node *n, const struc
                                                      struct str name, bool encrypted,
                                                      struct flow_version *v, struct arena *a);
 
+/* The size that data with this metadata has after the next call. */
+uint64_t flow__stored_size(struct node *n, const struct bucket *b, struct str custom,
+                           uint64_t size);
+/* Does for data in memory what that commit does first: it encrypts plaintext if the bucket asks for that, and wraps an
+ * outdated key again. What it changes is then in the arena. */
+MUST_CHECK struct err *flow__encrypt_in_memory(struct node *n, const struct bucket *b,
+                                               struct str *data, struct str *custom,
+                                               struct arena *a);
+
 #endif

@@ -4,6 +4,7 @@
 
 #include <stdatomic.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "os/clock.h"
 #include "os/syncfs.h"
@@ -98,6 +99,62 @@ struct err *content_write_group(struct content_dir *d, struct content_draft *fil
                 if (e != NULL)
                         err_free(content_remove(d, files[i].id)); /* else the next cleanup does */
         }
+        atomic_fetch_sub(&open_files, n);
+        return e;
+}
+
+/* ---- descriptions ---- */
+
+static struct err *write_description(struct content_dir *d, const struct content_draft *f, int *ret)
+{
+        AUTO_BUF struct buf bytes = BUF_INIT;
+        char folder[CONTENT_PATH];
+        content__self_add(&bytes, f->id, buf_str(&f->self));
+        TRY(buf_err(&bytes));
+        content__folder(f->id, folder);
+        TRY(file_open(d->content_fd, folder, O_TMPFILE | O_RDWR, 0600, ret));
+        return file_pwrite_full(*ret, bytes.p, bytes.n, 0);
+}
+
+static struct err *name_description(struct content_dir *d, struct content_id id, int fd)
+{
+        char path[CONTENT_PATH];
+        struct stat st;
+        content__path(id, "", path);
+        struct err *e = file_stat_at(d->content_fd, path, &st);
+        content__path(id, ".self", path);
+        if (e == NULL)
+                e = file_link_tmp(fd, d->content_fd, path);
+        if (err_code(e) != ERR_NOT_FOUND && err_code(e) != ERR_EXISTS)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
+/* A torn description would be worse than none, so the names follow the first sync. */
+static struct err *describe_all(struct content_dir *d, const struct content_draft *files, int *fds,
+                                unsigned n)
+{
+        for (unsigned i = 0; i < n; i++)
+                TRY(write_description(d, &files[i], &fds[i]));
+        TRY(syncfs_all(fds, n, d->content_fd));
+        for (unsigned i = 0; i < n; i++)
+                TRY(name_description(d, files[i].id, fds[i]));
+        return syncfs_all(fds, n, d->content_fd);
+}
+
+struct err *content_describe_group(struct content_dir *d, const struct content_draft *files,
+                                   unsigned n)
+{
+        int fds[CONTENT_GROUP_MAX];
+        ASSERT(n <= CONTENT_GROUP_MAX);
+        if (n < SYNCFS_MIN || !content_takes_groups(d) || !take_descriptors(n))
+                return err_static(ERR_BUSY);
+        for (unsigned i = 0; i < n; i++)
+                fds[i] = -1;
+        struct err *e = describe_all(d, files, fds, n);
+        for (unsigned i = 0; i < n && fds[i] >= 0; i++)
+                close(fds[i]);
         atomic_fetch_sub(&open_files, n);
         return e;
 }

@@ -22,5 +22,9 @@ void content_pause_groups(struct content_dir *d);
  * them exists. That error says nothing about the disk, because it may be another file's. */
 MUST_CHECK struct err *content_write_group(struct content_dir *d, struct content_draft *files,
                                            unsigned n, bool fast, content_data_fn *data, void *arg);
+/* Gives finished files their first replaced description (content_file_set_self()). One that a file has already is newer,
+ * and stays. Here `id` is an argument. After an error, some of the files may have theirs. */
+MUST_CHECK struct err *content_describe_group(struct content_dir *d,
+                                              const struct content_draft *files, unsigned n);
 
 #endif

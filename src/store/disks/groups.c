@@ -10,6 +10,8 @@
 /* A group of 8 MiB takes a hard disk a tenth of that. */
 #define SLOW_NS (2 * NS_PER_SEC)
 
+enum work { WRITE, WRITE_FAST, DESCRIBE };
+
 /* Shared by the caller and the helper. */
 struct group {
         atomic_uint refs;
@@ -17,7 +19,7 @@ struct group {
         struct str data[CONTENT_GROUP_MAX];             /* the caller's; null after it has left */
         struct content_draft drafts[CONTENT_GROUP_MAX]; /* the helper's, until it has ended */
         unsigned n;
-        bool fast;
+        enum work work;
 };
 
 struct call {
@@ -61,8 +63,11 @@ static struct err *perform(void *call)
         const struct call *c = call;
         struct group *g = c->group;
         int64_t began = clock_mono_ns();
-        struct err *e =
-                content_write_group(c->base.mp->contents, g->drafts, g->n, g->fast, copy_data, g);
+        struct content_dir *dir = c->base.mp->contents;
+        struct err *e = g->work == DESCRIBE
+                                ? content_describe_group(dir, g->drafts, g->n)
+                                : content_write_group(dir, g->drafts, g->n, g->work == WRITE_FAST,
+                                                      copy_data, g);
         if (clock_mono_ns() - began >= SLOW_NS)
                 disk_pause_groups(c->base.mp);
         return e;
@@ -71,7 +76,7 @@ static struct err *perform(void *call)
 static void discard(void *call, bool succeeded)
 {
         const struct call *c = call;
-        for (unsigned i = 0; succeeded && i < c->group->n; i++)
+        for (unsigned i = 0; succeeded && c->group->work != DESCRIBE && i < c->group->n; i++)
                 err_free(content_remove(c->base.mp->contents, c->group->drafts[i].id));
         group_unref(c->group);
 }
@@ -84,7 +89,7 @@ struct started {
 };
 
 /* Starts the group of the first file's disk, which takes the descriptions. */
-static struct started start(struct grouped_file *files, unsigned n, bool fast)
+static struct started start(struct grouped_file *files, unsigned n, enum work work)
 {
         struct mountpath *mp = files[0].mp;
         struct group *g = mp->hangs_ns == 0 && mp->stuck_writes == 0 ? calloc(1, sizeof(*g)) : NULL;
@@ -92,11 +97,11 @@ static struct started start(struct grouped_file *files, unsigned n, bool fast)
                 return (struct started){};
         mutex_init(&g->lock, "disk group", RANK_LEAF);
         g->refs = 2;
-        g->fast = fast;
+        g->work = work;
         for (struct grouped_file *f = files; f < files + n; f++)
                 if (f->mp == mp) {
                         g->data[g->n] = f->data;
-                        g->drafts[g->n++].self = f->self;
+                        g->drafts[g->n++] = (struct content_draft){ f->self, f->id };
                         f->self = (struct buf)BUF_INIT;
                 }
         const struct call c = { { mp, perform, discard, .step = "disk sync" }, g };
@@ -132,7 +137,7 @@ static void finish(struct started s, struct grouped_file *files, unsigned n)
                 err_free(e);
 }
 
-void disk_write_groups(struct grouped_file *files, unsigned n, bool fast)
+static void run_groups(struct grouped_file *files, unsigned n, enum work work)
 {
         struct started groups[CONTENT_GROUP_MAX] = {}; /* at the first file of each disk */
         bool has_group[STORE_MOUNTPATHS_MAX] = {};
@@ -142,11 +147,21 @@ void disk_write_groups(struct grouped_file *files, unsigned n, bool fast)
                 if (files[i].mp == NULL || has_group[files[i].mp->index])
                         continue;
                 has_group[files[i].mp->index] = true;
-                groups[i] = start(files + i, n - i, fast);
+                groups[i] = start(files + i, n - i, work);
         }
         for (unsigned i = 0; i < n; i++) {
                 if (groups[i].call != NULL)
                         finish(groups[i], files + i, n - i);
                 buf_fini(&files[i].self);
         }
+}
+
+void disk_write_groups(struct grouped_file *files, unsigned n, bool fast)
+{
+        run_groups(files, n, fast ? WRITE_FAST : WRITE);
+}
+
+void disk_describe_groups(struct grouped_file *files, unsigned n)
+{
+        run_groups(files, n, DESCRIBE);
 }

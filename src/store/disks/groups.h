@@ -16,6 +16,8 @@ struct grouped_file {
 /* Writes at most CONTENT_GROUP_MAX files, on all disks side by side. It is a first attempt: the caller writes a file
  * that is not stored on its own, and only that write judges the disk. */
 void disk_write_groups(struct grouped_file *files, unsigned n, bool fast);
+/* The same for content_describe_group(). Each file has its `id`, and no `data`. */
+void disk_describe_groups(struct grouped_file *files, unsigned n);
 /* content_pause_groups(), with a line in the log. */
 void disk_pause_groups(struct mountpath *mp);
 
