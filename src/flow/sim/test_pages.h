@@ -131,7 +131,7 @@ static void test_page_leaves_a_locked_name_out(void **state)
         }
 }
 
-/* Only a settled bucket takes pages, so these schedules let the cluster recover often. */
+/* A node with a lost disk takes no pages, so these schedules let the cluster recover often. */
 static void recover_quietly(void)
 {
         unsigned loss_pct = w.loss_pct, interleave_pct = sim.interleave_pct, stalls = sim.stalls;

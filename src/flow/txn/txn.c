@@ -17,6 +17,7 @@
 #include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/name_limit.h"
+#include "flow/replica/page_survey.h"
 #include "flow/replica/sync.h"
 #include "meta/evictable.h"
 #include "os/stop.h"
@@ -155,13 +156,13 @@ static struct err *prepare(struct flow_txn *t, bool keeps_data, struct obj_meta 
         struct revision unused;
         t->left_out = 0;
         AUTO_ERR struct err *unreadable = flow__local_row(t->node, b->bid, name, a, ret_head);
+        if (t->in_page) /* check_holders() has found that nothing needs a copy */
+                return unreadable == NULL && !ret_head->unconfirmed ? NULL : err_static(ERR_BUSY);
         if (unreadable == NULL && !keeps_data)
                 TRY(protect_replaced(t, ret_head, a));
         if (unreadable == NULL && !ret_head->unconfirmed &&
             (!keeps_data || ret_head->stamp.hlc == 0 || snapshot_bucket_is_settled(s, b->bid)))
                 return NULL;
-        if (t->in_page)
-                return err_static(ERR_BUSY);
         TRY(flow__replica_sync_locked(t->node, s, b, name,
                                       &(struct sync_request){ .ret_left_out = &t->left_out },
                                       &unused));
@@ -190,26 +191,19 @@ static struct err *enter_locked(struct flow_txn *t, bool keeps_data, bool was_do
         return e;
 }
 
-static struct err *lock_name(struct flow_txn *t)
-{
-        const struct obj_key *key = &t->change.key;
-        if (t->in_page)
-                return flow__try_claim(t->node, key->bid, key->name, &t->claim)
-                               ? NULL
-                               : err_static(ERR_BUSY);
-        return flow__claim(t->node, key->bid, key->name, clock_mono_ns() + FLOW_WAIT_NS, &t->claim);
-}
-
+/* A page takes and releases its locks itself. */
 static struct err *enter_replicated(struct flow_txn *t, bool keeps_data, bool was_doubtful)
 {
+        const struct obj_key *key = &t->change.key;
+        keeps_data |= bucket_versions(&t->replicated->props) != VERSIONS_OFF;
         TRY(check_minimum(t->own.snap));
-        TRY(lock_name(t));
-        struct err *e = enter_locked(
-                t, keeps_data || bucket_versions(&t->replicated->props) != VERSIONS_OFF,
-                was_doubtful);
+        if (t->in_page)
+                return enter_locked(t, keeps_data, was_doubtful);
+        TRY(flow__claim(t->node, key->bid, key->name, clock_mono_ns() + FLOW_WAIT_NS, &t->claim));
+        struct err *e = enter_locked(t, keeps_data, was_doubtful);
         if (e != NULL)
                 flow__unclaim(t->node, &t->claim);
-        return t->in_page ? e : flow__await_disk(t->node, e);
+        return flow__await_disk(t->node, e);
 }
 
 static struct err *own(struct flow_txn *t, const struct bucket *b, struct str key,
@@ -606,7 +600,7 @@ struct err *flow__txn_set_custom(struct node *n, const struct bucket *b, struct 
 
 bool flow__txn_takes_pages(struct node *n, const struct snapshot *s, const struct bucket *b)
 {
-        return n->store != NULL && snapshot_bucket_is_settled(s, b->bid) && !flow__is_doubtful(n) &&
+        return n->store != NULL && !flow__needs_old_slices(s, b) && !flow__is_doubtful(n) &&
                store_takes_pages(n->store, b->bid, bucket_versions(&b->props) != VERSIONS_OFF);
 }
 
@@ -649,8 +643,40 @@ static void write_files(struct node *n, struct flow_page_change *const *list, st
                 txns[i].in_page &= files[i].put == NULL || files[i].is_stored;
 }
 
+struct owning {
+        const struct bucket *bucket;
+        struct flow_page_change *const *list;
+        struct flow_txn *txns;
+        atomic_bool failed;
+};
+
+/* After a failure that took long, the next changes would wait as long, so they are left out. */
+static void own_in_page(void *owning, unsigned i)
+{
+        struct owning *o = owning;
+        const struct flow_page_change *c = o->list[i];
+        if (!o->txns[i].in_page || o->failed)
+                return;
+        int64_t began = clock_mono_ns();
+        AUTO_ERR struct err *e = own(&o->txns[i], o->bucket, c->change.key.name, use_of(c->write));
+        if (e != NULL && clock_mono_ns() - began >= RETRY_NS)
+                o->failed = true;
+}
+
+/* Takeovers run side by side, and share their calls. */
+static void own_page(struct node *n, const struct snapshot *s, struct owning *o, unsigned count)
+{
+        const struct flow_protocol *protocol = n->work->protocol_of(s, o->bucket);
+        unsigned takeovers = 0;
+        for (unsigned i = 0; i < count && !snapshot_bucket_is_settled(s, o->bucket->bid); i++)
+                takeovers += !protocol->is_current(
+                        n, s, o->bucket, snapshot_digest(o->bucket, o->txns[i].change.key.name),
+                        NULL);
+        flow_bulk_run(n, MAX(takeovers, 1u), count, own_in_page, o);
+}
+
 /* Everything that can wait, for all changes, before the first lock is taken. A change that is ready has an ownership.
- * The next changes would wait as long as one that has failed, so they are left out. */
+ * The next changes would wait as long as one that was not admitted, so they are left out. */
 static void prepare_page(struct node *n, const struct snapshot *s, const struct bucket *b,
                          struct flow_page_change *const *list, struct flow_txn *txns,
                          unsigned count)
@@ -666,26 +692,34 @@ static void prepare_page(struct node *n, const struct snapshot *s, const struct 
                 t->in_page = !reads_head || flow__read_ahead_of_page(n, &t->change.key);
         }
         write_files(n, list, txns, staged);
-        for (unsigned i = 0; i < staged; i++) { /* last, because it checks the fence */
-                AUTO_ERR struct err *e =
-                        txns[i].in_page
-                                ? own(&txns[i], b, list[i]->change.key.name, use_of(list[i]->write))
-                                : NULL;
-                if (e != NULL && e->code != ERR_NOT_OWNER)
-                        break;
-        }
+        /* This is last, because it checks the fence. */
+        own_page(n, s, &(struct owning){ .bucket = b, .list = list, .txns = txns }, staged);
 }
 
-/* Does not wait. False ends the ownership. What the caller has decided under `s` holds only if that is still the snapshot. */
-static bool enter_in_page(struct flow_txn *t, const struct snapshot *s, const struct bucket *b,
-                          struct flow_page_change *c)
+/* Does not wait. What the caller has decided under `s` holds only if that is still the snapshot. */
+static bool lock_in_page(struct flow_txn *t, const struct snapshot *s, const struct bucket *b)
 {
-        AUTO_ERR struct err *e = t->own.snap != s   ? err_static(ERR_CONFLICT)
-                                 : c->write != NULL ? finish_attrs(t, b, c->write)
-                                                    : NULL;
-        if (e != NULL)
-                flow_own_end(&t->own);
-        else
+        return t->own.snap == s && (!flow__is_replicated(s, b) ||
+                                    flow__try_claim(t->node, b->bid, t->change.key.name, &t->claim));
+}
+
+/* Asks all holders at once whether prepare() would have to copy anything. */
+static void check_holders(struct node *n, const struct snapshot *s, const struct bucket *b,
+                          const struct flow_txn *txns, bool *ready, unsigned count)
+{
+        struct str names[STORE_PAGE_MAX];
+        if (!flow__is_replicated(s, b) || snapshot_bucket_is_settled(s, b->bid))
+                return;
+        for (unsigned i = 0; i < count; i++)
+                names[i] = txns[i].change.key.name;
+        flow__need_no_copies(n, s, b, names, ready, count);
+}
+
+/* Does not wait. */
+static bool enter_in_page(struct flow_txn *t, const struct bucket *b, struct flow_page_change *c)
+{
+        AUTO_ERR struct err *e = c->write != NULL ? finish_attrs(t, b, c->write) : NULL;
+        if (e == NULL)
                 e = enter(t, b, use_of(c->write), data_of(c), false);
         if (c->write != NULL) {
                 c->change.put = c->write->put;
@@ -694,11 +728,30 @@ static bool enter_in_page(struct flow_txn *t, const struct snapshot *s, const st
         return e == NULL;
 }
 
+/* Sets `done` for the changes that have begun, and ends the others. */
+static void begin_page(struct node *n, const struct snapshot *s, const struct bucket *b,
+                       struct flow_page_change *const *list, struct flow_txn *txns, unsigned count)
+{
+        bool locked[STORE_PAGE_MAX], ready[STORE_PAGE_MAX];
+        prepare_page(n, s, b, list, txns, count);
+        for (unsigned i = 0; i < count; i++)
+                ready[i] = locked[i] = lock_in_page(&txns[i], s, b);
+        check_holders(n, s, b, txns, ready, count);
+        for (unsigned i = 0; i < count; i++) {
+                list[i]->done = ready[i] && enter_in_page(&txns[i], b, list[i]);
+                if (list[i]->done)
+                        continue;
+                if (locked[i] && flow__is_replicated(s, b))
+                        flow__unclaim(n, &txns[i].claim);
+                flow_own_end(&txns[i].own);
+        }
+}
+
 void flow__txn_page(struct node *n, const struct snapshot *s, const struct bucket *b,
                     struct flow_page_change *const *list, unsigned count)
 {
         STOP_SHIELD();
-        ASSERT(count <= STORE_PAGE_MAX && snapshot_bucket_is_settled(s, b->bid));
+        ASSERT(count <= STORE_PAGE_MAX);
         AUTO_FREE struct flow_txn *txns = calloc(count + 1, sizeof(*txns));
         AUTO_FREE struct ending *endings = calloc(count + 1, sizeof(*endings));
         struct page p = { .node = n, .endings = endings };
@@ -706,9 +759,8 @@ void flow__txn_page(struct node *n, const struct snapshot *s, const struct bucke
         unsigned begun = 0;
         if (txns == NULL || endings == NULL)
                 return;
-        prepare_page(n, s, b, list, txns, count);
+        begin_page(n, s, b, list, txns, count);
         for (unsigned i = 0; i < count; i++) {
-                list[i]->done = enter_in_page(&txns[i], s, b, list[i]);
                 if (!list[i]->done)
                         continue;
                 endings[begun] = (struct ending){ .txn = &txns[i], .commit = &list[i]->change };
