@@ -39,6 +39,7 @@ struct share {
         struct rpc_fan *calls;
         size_t n;
         int64_t wait_ns;
+        void *item; /* of rpc_bulk_join(), which has no calls */
         bool done;
 };
 
@@ -252,18 +253,19 @@ void rpc_bulk_resume(void)
         current->running++;
 }
 
-static bool are_small(const struct rpc_fan *calls, size_t n)
+static bool are_small(const struct rpc_fan *calls, size_t n, size_t file_bytes)
 {
         for (size_t i = 0; i < n; i++)
-                if (calls[i].rq.target.n + calls[i].rq.body.n > RPC_BULK_ITEM_MAX)
+                if (calls[i].rq.target.n + calls[i].rq.body.n > RPC_BULK_ITEM_MAX + file_bytes)
                         return false;
         return true;
 }
 
-void rpc_bulk_fanout(struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t deadline_ns)
+static void fanout(struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t deadline_ns,
+                   size_t file_bytes)
 {
         struct bulk *b = current;
-        if (b == NULL || n == 0 || !are_small(calls, n)) {
+        if (b == NULL || n == 0 || !are_small(calls, n, file_bytes)) {
                 rpc_fanout(c, calls, n, deadline_ns);
                 return;
         }
@@ -278,6 +280,39 @@ void rpc_bulk_fanout(struct rpc_client *c, struct rpc_fan *calls, size_t n, int6
                 return;
         send_round(c, &own);
         end_round(b, &own);
+}
+
+void rpc_bulk_fanout(struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t deadline_ns)
+{
+        fanout(c, calls, n, deadline_ns, 0);
+}
+
+void rpc_bulk_fanout_file(struct rpc_client *c, struct rpc_fan *calls, size_t n, size_t file_bytes)
+{
+        fanout(c, calls, n, 0, file_bytes);
+}
+
+void rpc_bulk_join(const char *name, rpc_bulk_joint_fn *fn, void *item)
+{
+        struct bulk *b = current;
+        struct round own = { .path = str_of(name) };
+        struct share s = { .item = item };
+        void *items[RPC_BULK_MAX];
+        if (b == NULL) {
+                fn(&item, 1);
+                return;
+        }
+        if (!gather(b, &s, &own))
+                return;
+        for (unsigned i = 0; i < own.n; i++)
+                items[i] = own.shares[i]->item;
+        fn(items, own.n);
+        end_round(b, &own);
+}
+
+bool rpc_bulk_is_sharing(void)
+{
+        return current != NULL;
 }
 
 struct err *rpc_bulk_call(struct rpc_client *c, const struct rpc_peer *peer,

@@ -23,13 +23,22 @@ void rpc_bulk_run(const struct rpc_bulk_options *o, unsigned count, rpc_bulk_fn 
 /* rpc_fanout(), which an operation shares with the others. The calls must go to one path at different peers, have no
  * headers or streams, and be safe to repeat. A shared request gets some more time than one call. */
 void rpc_bulk_fanout(struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t deadline_ns);
-/* The same for rpc_call_with(). */
+/* The same for calls that carry the data of a file. The caller sees to it that those of all operations have at most
+ * RPC_BULK_FILES_MAX bytes of such data. */
+void rpc_bulk_fanout_file(struct rpc_client *c, struct rpc_fan *calls, size_t n, size_t file_bytes);
+/* rpc_bulk_fanout() for rpc_call_with(). */
 MUST_CHECK struct err *rpc_bulk_call(struct rpc_client *c, const struct rpc_peer *peer,
                                      const struct rpc_request *rq, struct buf *b);
 /* Sends calls of one thread like a round: at most RPC_BULK_MAX for each peer, all to one path, and each with at most
  * RPC_BULK_ITEM_MAX bytes, besides RPC_BULK_FILES_MAX in all. A request waits `wait_ns`, and some more for its calls
  * and bytes. */
 void rpc_bulk_send(struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t wait_ns);
+/* Does the same work for several items. */
+typedef void rpc_bulk_joint_fn(void *const *items, unsigned n);
+/* Shares other work than a call: one of the operations that use this name calls fn with the items of all. */
+void rpc_bulk_join(const char *name, rpc_bulk_joint_fn *fn, void *item);
+/* Whether this thread runs an operation that has others to share with. */
+bool rpc_bulk_is_sharing(void);
 /* The other operations do not wait for this one until rpc_bulk_resume(). For a wait that is long, or that may depend
  * on them. Outside an operation, both do nothing. */
 void rpc_bulk_suspend(void);

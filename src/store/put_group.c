@@ -177,8 +177,9 @@ void store_describe_group(struct store *s, struct store_change *const *changes, 
         struct mp_set *set = store__set_enter(s);
         for (unsigned i = 0; i < n; i++)
                 if (changes[i]->lacks_description)
-                        err_free(draft_description(set, changes[i], &list[i].key, list[i].memory,
-                                                   &list[i].stamp, &files[i]));
+                        upload_note_undescribed(draft_description(set, changes[i], &list[i].key,
+                                                                  list[i].memory, &list[i].stamp,
+                                                                  &files[i]));
         disk_describe_groups(files, n);
         store__set_leave(set);
         for (unsigned i = 0; i < n; i++)

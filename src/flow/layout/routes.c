@@ -187,7 +187,7 @@ static struct err *do_convert(struct rpc_req *rq)
         TRY(RPC_READ(rq, &flow__layout_convert_spec, &q));
         TRY(flow__enter_bucket(rq->ctx, q.epoch, q.key.bid, &s, &b));
         TRY(check_owner(s, b, q.key.name));
-        TRY(flow__replica_sync(rq->ctx, s, b, q.key.name, NULL, &unused, NULL));
+        TRY(flow__replica_sync(rq->ctx, s, b, q.key.name, &unused, NULL));
         TRY(flow__layout_convert(rq->ctx, s, b, q.key.name));
         return rpc_reply_bytes(rq, STR(""));
 }

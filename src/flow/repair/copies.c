@@ -16,18 +16,25 @@
 #include "flow/own/pace.h"
 #include "flow/repair/peers.h"
 #include "flow/repair/walk.h"
+#include "flow/replica/grouped.h"
 #include "flow/replica/install.h"
 #include "flow/replica/placeholder.h"
 #include "flow/replica/predecessor.h"
 #include "flow/replica/sources.h"
 #include "flow/replica/sync.h"
 #include "flow/work.h"
+#include "net/rpc_bulk_wire.h"
 #include "os/clock.h"
 
 #define LOCK_WAIT_NS (10 * NS_PER_SEC)
 #define REPORT_NS (200 * NS_PER_MS)
 #define BULK_NAMES 64u
 #define BULK_NAMES_BESIDE_CLIENTS 8u
+/* The files of one bulk. Their bytes follow its duration, because many targets may be sending to one slow disk. */
+#define BULK_BYTES_LEAST ((uint64_t)256 << 10)
+#define BULK_BYTES_FIRST ((uint64_t)2 << 20)
+#define BULK_BYTES_BESIDE_CLIENTS ((uint64_t)1 << 20)
+#define BULK_SLOW_NS (2 * NS_PER_SEC)
 #define LOGGED_MAX 5u /* failures of one pass */
 
 enum action {
@@ -47,6 +54,7 @@ struct pass {
         bool recount;      /* no target is down: the share of one that is stays in the quotas */
         bool old_slices;   /* the names come from there, not from records */
         int64_t report_ns; /* clock_mono of the next call of go_on */
+        uint64_t bulk_bytes;
 
         /* A chunk of the batch; its workers share it. */
         const struct walk_name *names;
@@ -167,7 +175,7 @@ static struct err *act(struct node *n, const struct snapshot *s, const struct bu
         struct revision placed = own;
         struct flow_claim claim;
         if (actions & SYNC)
-                TRY(flow__replica_sync(n, s, b, name, NULL, &placed, ret_copied));
+                TRY(flow__replica_sync(n, s, b, name, &placed, ret_copied));
         if (revision_cmp(placed, own) < 0)
                 return err_new(ERR_UNAVAILABLE, "the owner has not seen this target's copy");
         if (actions & CONVERT)
@@ -252,14 +260,39 @@ static void work_in_bulk(void *arg, unsigned k)
         repair_name(p, p->bulk[k]);
 }
 
+static uint64_t largest_size(const struct walk_name *name)
+{
+        uint64_t size = 0;
+        for (unsigned k = 0; k < name->targets; k++)
+                size = MAX(size, name->reports[k].size);
+        return size;
+}
+
 /* Whether one message carries the whole name, whichever target has its latest revision. */
 static bool is_small(const struct pass *p, unsigned i)
 {
-        const struct replica_report *r = p->names[i].reports;
-        for (unsigned k = 0; k < p->names[i].targets; k++)
-                if (r[k].size > store_small_max(p->node->store) || r[k].rows != 0)
+        const struct walk_name *name = &p->names[i];
+        for (unsigned k = 0; k < name->targets; k++)
+                if (name->reports[k].rows != 0)
                         return false;
-        return (p->actions[i] & (SYNC | CONVERT)) == SYNC;
+        return (p->actions[i] & (SYNC | CONVERT)) == SYNC &&
+               largest_size(name) <= flow__bulk_repair_max(p->node, p->snap);
+}
+
+/* How many of these names are repaired together. */
+static unsigned bulk_length(const struct pass *p, const unsigned *names, unsigned count)
+{
+        bool beside_clients = flow_clients_active(p->node);
+        uint64_t bytes = 0;
+        uint64_t most = MIN(p->bulk_bytes, beside_clients ? BULK_BYTES_BESIDE_CLIENTS : UINT64_MAX);
+        count = MIN(count, beside_clients ? BULK_NAMES_BESIDE_CLIENTS : BULK_NAMES);
+        for (unsigned i = 0; i < count; i++) {
+                uint64_t size = largest_size(&p->names[names[i]]);
+                bytes += size > store_small_max(p->node->store) ? size : 0;
+                if (i > 0 && bytes > most)
+                        return i;
+        }
+        return count;
 }
 
 /* Repairs the small names that this node owns, or the other small names, and clears their actions. */
@@ -271,10 +304,13 @@ static void repair_small(struct pass *p, bool owned)
                     snapshot_owns(p->snap, snapshot_digest(p->bucket, p->names[i].name)) == owned)
                         names[count++] = i;
         for (unsigned at = 0, n; at < count && !atomic_load(&p->cancelled); at += n) {
-                n = MIN(count - at,
-                        flow_clients_active(p->node) ? BULK_NAMES_BESIDE_CLIENTS : BULK_NAMES);
+                n = bulk_length(p, names + at, count - at);
                 p->bulk = names + at;
+                int64_t began = clock_mono_ns();
                 flow_bulk_run(p->node, n, n, work_in_bulk, p);
+                p->bulk_bytes = clock_mono_ns() - began >= BULK_SLOW_NS
+                                        ? MAX(p->bulk_bytes / 4, BULK_BYTES_LEAST)
+                                        : MIN(p->bulk_bytes * 2, (uint64_t)RPC_BULK_FILES_MAX);
                 if (clock_mono_ns() >= p->report_ns)
                         report(p);
         }
@@ -348,6 +384,7 @@ struct err *flow__copies_step(struct repair_step *step)
                           .snap = step->snap,
                           .bucket = step->bucket,
                           .recount = !snapshot_misses_target(step->snap),
+                          .bulk_bytes = BULK_BYTES_FIRST,
                           .objects = step->sum->objects,
                           .bytes = step->sum->bytes,
                           .left = step->sum->left };

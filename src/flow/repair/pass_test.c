@@ -286,9 +286,9 @@ static struct err *repair(struct item *x)
 
 MOCK(struct err *, flow__replica_sync,
      (struct node * n, const struct snapshot *s, const struct bucket *b, struct str name,
-      const char *also, struct revision *ret, bool *ret_copied))
+      struct revision *ret, bool *ret_copied))
 {
-        (void)n, (void)s, (void)b, (void)also, (void)ret;
+        (void)n, (void)s, (void)b, (void)ret;
         *ret_copied = true;
         return repair(&object_of(name)->record);
 }

@@ -204,8 +204,13 @@ struct err *flow__check_row(struct node *n, const struct cluster_member *at, uin
         return flow__peer_err(flow__call(n, at, RPC_ARGS(&flow__check_spec, &row), rq, NULL), at->target);
 }
 
+static size_t file_bytes(struct node *n, const struct name_state *state)
+{
+        return state->small.n > store_small_max(n->store) ? state->small.n : 0;
+}
+
 static struct err *send_to_holders(struct node *n, struct rpc_args args, const struct name_state *state, int64_t wait_ns,
-                                   const struct cluster_member *const *to, unsigned count)
+                                   bool shared, const struct cluster_member *const *to, unsigned count)
 {
         AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
         struct rpc_fan calls[BUCKET_COPIES_MAX] = { { .stream = false } };
@@ -221,12 +226,12 @@ static struct err *send_to_holders(struct node *n, struct rpc_args args, const s
                 calls[i].peer = cluster_peer_of(to[i]);
                 calls[i].rq = rq;
         }
-        if (wait_ns == COPY_WAIT_NS) {
+        if (!shared) {
                 rpc_bulk_suspend();
                 rpc_fanout(cluster_rpc(n->cluster), calls, count, 0);
                 rpc_bulk_resume();
         } else {
-                rpc_bulk_fanout(cluster_rpc(n->cluster), calls, count, 0);
+                rpc_bulk_fanout_file(cluster_rpc(n->cluster), calls, count, file_bytes(n, state));
         }
         struct err *e = NULL;
         for (unsigned i = 0; i < count; i++) {
@@ -245,20 +250,18 @@ struct err *flow__send_state(struct node *n, const struct snapshot *s, const str
         const struct update_args q = { s->placement.epoch, str_of(own_id(s)), cluster_time_ns(n->cluster), data.complete, data.may_defer,
                                        data.for_client };
         const struct rpc_spec *spec = data.fetch ? &flow__copy_spec : &flow__update_spec;
-        bool syncs_file =
-                data.fetch || state->ticket != 0 || state->small.n > store_small_max(n->store);
+        bool syncs_file = data.fetch || state->ticket != 0 || file_bytes(n, state) > 0;
         return send_to_holders(n, RPC_ARGS(spec, &q), state, syncs_file ? COPY_WAIT_NS : WAIT_NS,
-                               to, count);
+                               !syncs_file || data.grouped, to, count);
 }
 
 /* Returns the number of calls. An update that is too large for a shared call gets none. */
 static unsigned add_calls(struct node *n, const struct flow_update *u, struct rpc_request rq,
                           struct buf *body, struct rpc_fan *calls)
 {
-        size_t in_file = u->state.small.n > store_small_max(n->store) ? u->state.small.n : 0;
         flow__name_state_encode(&u->state, body);
         rq.body = buf_str(body);
-        if (body->bad || rq.target.n + rq.body.n - in_file > RPC_BULK_ITEM_MAX)
+        if (body->bad || rq.target.n + rq.body.n - file_bytes(n, &u->state) > RPC_BULK_ITEM_MAX)
                 return 0;
         for (unsigned i = 0; i < u->count; i++)
                 calls[i] = (struct rpc_fan){ .peer = cluster_peer_of(u->to[i]), .rq = rq };
@@ -321,7 +324,7 @@ struct err *flow__send_prefetch(struct node *n, const struct snapshot *s, const 
                                 uint64_t ticket, const struct cluster_member *const *to, unsigned count)
 {
         const struct prefetch_args q = { s->placement.epoch, str_of(own_id(s)), ticket };
-        return send_to_holders(n, RPC_ARGS(&flow__prefetch_spec, &q), state, COPY_WAIT_NS, to, count);
+        return send_to_holders(n, RPC_ARGS(&flow__prefetch_spec, &q), state, COPY_WAIT_NS, false, to, count);
 }
 
 struct err *flow__send_placeholder(struct node *n, const struct snapshot *s, const struct cluster_member *to,
@@ -337,12 +340,12 @@ struct err *flow__send_placeholder(struct node *n, const struct snapshot *s, con
 }
 
 struct err *flow__offer(struct node *n, const struct snapshot *s, const struct cluster_member *owner,
-                        uint64_t bid, struct str name, struct revision *ret, bool *ret_copied)
+                        const struct obj_key *key, uint64_t file, struct revision *ret, bool *ret_copied)
 {
         AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
         struct rpc_peer peer = cluster_peer_of(owner);
         struct replica_report result;
-        const struct offer_args q = { { bid, name }, s->placement.epoch, str_of(own_id(s)) };
+        const struct offer_args q = { *key, s->placement.epoch, str_of(own_id(s)), file };
         struct rpc_request rq = { .idle_timeout_ns = COPY_WAIT_NS };
         TRY(flow__prepare(n, RPC_ARGS(&flow__offer_spec, &q), &target, &rq));
         TRY(flow__peer_err(rpc_bulk_call(cluster_rpc(n->cluster), &peer, &rq, &body), owner->target));

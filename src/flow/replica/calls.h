@@ -15,6 +15,7 @@
 /* What a target does about the data of a state that it installs (docs/design/redundancy.md). */
 struct data_policy {
         bool fetch;     /* in a call: it reads the data of new versions from the sender */
+        bool grouped;   /* in a call: the included data is for a group of files, so the call is shared */
         bool complete;  /* a repair: it also reads data that it has deferred before */
         bool may_defer; /* it stores only the record if it lacks space or, without `complete`, if the data is large */
         bool for_client; /* a client's write waits for the data, which may therefore take the clients' space */
@@ -72,9 +73,10 @@ MUST_CHECK struct err *flow__send_prefetch(struct node *n, const struct snapshot
 MUST_CHECK struct err *flow__send_placeholder(struct node *n, const struct snapshot *s, const struct cluster_member *to,
                                               uint64_t bid, struct str name, struct revision revision);
 /* Has the owner of a name bring it to all holders; it also looks at this node's copy. Returns the
- * revision that they have then. See flow__replica_sync() for ret_copied. */
-MUST_CHECK struct err *flow__offer(struct node *n, const struct snapshot *s, const struct cluster_member *owner,
-                                   uint64_t bid, struct str name, struct revision *ret, bool *ret_copied);
+ * revision that they have then. `file` is as in struct offer_args. See flow__replica_sync() for ret_copied. */
+MUST_CHECK struct err *flow__offer(struct node *n, const struct snapshot *s,
+                                   const struct cluster_member *owner, const struct obj_key *key,
+                                   uint64_t file, struct revision *ret, bool *ret_copied);
 /* Takes the error of a call to a holder. One that does not respond is about to be declared down, so
  * this pauses and turns UNAVAILABLE into CONFLICT, upon which requests start again. */
 MUST_CHECK struct err *flow__await_failover(struct err *e);

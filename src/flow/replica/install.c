@@ -51,7 +51,7 @@ static struct err *check_epoch(const struct installing *in)
 
 /* Data that may be deferred is a repair, also when a client's request has caused the takeover. A cache makes room by
  * eviction instead. */
-static enum space_purpose purpose_of(const struct bucket *b, struct data_policy data)
+enum space_purpose flow__purpose_of(const struct bucket *b, struct data_policy data)
 {
         bool repair = (data.complete || data.may_defer) && !data.for_client && !bck_is_remote(&b->bck);
         return repair ? SPACE_FOR_REPAIR : SPACE_FOR_CLIENT;
@@ -358,7 +358,7 @@ static struct installing installing_of(struct node *n, const struct snapshot *s,
                                        const struct name_state *state, const struct install_options *o)
 {
         return (struct installing){ .node = n, .bucket = b, .state = state, .o = o, .epoch = s->placement.epoch,
-                                    .purpose = purpose_of(b, o->data),
+                                    .purpose = flow__purpose_of(b, o->data),
                                     .backup = !snapshot_owns(s, snapshot_digest(b, state->rows[0].name)) };
 }
 

@@ -17,6 +17,8 @@ struct install_options {
         struct staged **file; /* null, or the head's included data; set to null when it is taken */
         struct prefetch *prefetched;       /* data that need not be read again, or null */
 };
+/* The space that the data of an install may take. */
+enum space_purpose flow__purpose_of(const struct bucket *b, struct data_policy data);
 /* Replaces the name here with `state`, atomically, at the gate of the snapshot's epoch. Data is
  * gathered first, outside the gate, so the copy that is here stays intact until the switch. A copy
  * that is equal already is not written. PRECONDITION: the base revision is missing, or data is and

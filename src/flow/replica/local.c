@@ -224,11 +224,11 @@ struct err *flow__local_delta(struct node *n, const struct name_change *change, 
         return NULL;
 }
 
-struct err *flow__local_small(struct node *n, struct arena *a, struct name_state *state)
+struct err *flow__local_data(struct node *n, uint64_t max, struct arena *a, struct name_state *state)
 {
         const struct parcel *head = &state->rows[0];
         struct content *c;
-        if (!flow__row_has_data(&head->meta) || head->meta.deferred || head->meta.size > store_small_max(n->store))
+        if (!flow__row_has_data(&head->meta) || head->meta.deferred || head->meta.size > max)
                 return NULL;
         size_t size = (size_t)head->meta.size;
         char *data = arena_alloc(a, size);

@@ -32,8 +32,15 @@ MUST_CHECK struct err *flow__local_rows(struct node *n, uint64_t bid, struct str
 /* Reads the rows that a change touched. */
 MUST_CHECK struct err *flow__local_delta(struct node *n, const struct name_change *change, struct arena *a,
                                          struct name_state *ret);
-/* Adds the head's data to a state if it is small. CONFLICT: the head has changed. */
-MUST_CHECK struct err *flow__local_small(struct node *n, struct arena *a, struct name_state *state);
+/* Adds the head's data to a state if it has at most `max` bytes. CONFLICT: the head has changed. */
+MUST_CHECK struct err *flow__local_data(struct node *n, uint64_t max, struct arena *a,
+                                        struct name_state *state);
+/* The same if the data fits into its record. */
+static inline struct err *flow__local_small(struct node *n, struct arena *a,
+                                            struct name_state *state)
+{
+        return flow__local_data(n, store_small_max(n->store), a, state);
+}
 
 /* Whether a row is a version whose bytes are stored beside it, rather than as slices. */
 static inline bool flow__row_has_data(const struct obj_meta *m)

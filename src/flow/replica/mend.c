@@ -67,7 +67,7 @@ static struct err *mend(struct node *n, const struct snapshot *s, const struct b
         arena_init(&a, 4096, NAME_ARENA_MAX);
         AUTO_ERR struct err *unreadable = flow__local_row(n, b->bid, object_name_of(key), &a, &head);
         if (unreadable != NULL)
-                return flow__replica_sync(n, s, b, key, NULL, &unused, NULL);
+                return flow__replica_sync(n, s, b, key, &unused, NULL);
         struct err *e = refetch(n, s, b, key, &a);
         if (e == NULL || b->coding.id == 0 || object_is_older(key))
                 return e;

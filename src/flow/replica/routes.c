@@ -298,7 +298,7 @@ static struct err *do_offer(struct rpc_req *rq)
         if (!snapshot_owns(s, snapshot_digest(b, name)))
                 return err_static(ERR_NOT_OWNER);
         str_copy(from, sizeof(from), q.from);
-        TRY(flow__replica_sync(rq->ctx, s, b, name, from, &result.revision, &result.object));
+        TRY(flow__replica_take_offer(rq->ctx, s, b, name, from, q.file, &result.revision, &result.object));
         flow__report_encode(&result, &out);
         TRY(buf_err(&out));
         return rpc_reply_bytes(rq, buf_str(&out));
@@ -348,9 +348,10 @@ static void write_files(struct node *n, struct rpc_bulk_part *calls, struct upda
                 calls[i].done = false;
                 files[i].meta = &head->meta;
                 if (takes_groups)
-                        err_free(store_put_begin_grouped(n->store,
-                                                         &(struct obj_key){ head->bid, head->name },
-                                                         data, SPACE_FOR_CLIENT, &files[i].put));
+                        err_free(store_put_begin_grouped(
+                                n->store, &(struct obj_key){ head->bid, head->name }, data,
+                                flow__purpose_of(updates[i].install.bucket, updates[i].options.data),
+                                &files[i].put));
         }
         store_stage_group(files, count);
         for (unsigned i = 0; i < count; i++) {

@@ -57,6 +57,7 @@ static const struct rpc_field offer_fields[] = {
         { RPC_FIELDS(struct offer_args, flow__key_fields, key) },
         { RPC_FIELD(struct offer_args, "epoch", epoch) },
         { RPC_FIELD(struct offer_args, "from", from) },
+        { RPC_FIELD(struct offer_args, "file", file), .optional = true },
         { .key = NULL },
 };
 const struct rpc_spec flow__offer_spec = {

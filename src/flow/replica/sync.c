@@ -11,6 +11,7 @@
 #include "flow/own/claim.h"
 #include "flow/own/gate.h"
 #include "flow/replica/calls.h"
+#include "flow/replica/grouped.h"
 #include "flow/replica/install.h"
 #include "flow/replica/predecessor.h"
 #include "flow/replica/stage.h"
@@ -34,6 +35,7 @@ struct syncing {
         bool may_postpone, postponed; /* a repair ends early if the name turns out to be large */
         bool copied;                  /* a holder that lacked the name or its data has got it */
         struct prefetch *prefetched;  /* deferred data that this node has read without the lock, or null */
+        struct http_charge charge;    /* for data that is sent with the state */
 };
 
 static void syncing_init(struct syncing *y, struct node *n, const struct snapshot *s, const struct bucket *b,
@@ -48,6 +50,7 @@ static void syncing_fini(struct syncing *y)
 {
         flow__prefetch_free(y->prefetched);
         arena_fini(&y->arena);
+        http_budget_release(&y->charge);
 }
 #define AUTO_SYNCING __attribute__((cleanup(syncing_fini)))
 
@@ -152,7 +155,7 @@ static bool any_disagrees(const struct syncing *y)
 static struct err *adopt(struct syncing *y, const struct sync_request *rq, struct replica_report *ret)
 {
         const struct replica_report *best = y->verdict.best, *own = y->survey.reports;
-        struct install_options o = { .data.may_defer = may_defer(y, rq), .merge = disagrees(own, best) };
+        struct install_options o = { .data.may_defer = may_defer(y, rq), .merge = disagrees(own, best), .prefetched = y->prefetched };
         struct revision revision = best->revision;
         if (!y->verdict.confirmed)
                 revision.epoch = y->snap->placement.epoch;
@@ -216,6 +219,7 @@ static struct err *spread(struct syncing *y, const struct replica_report *own, c
                                     .for_client = rq->for_client };
         unsigned count = 0, all = flow__other_holders(y->snap, y->bucket, y->digest, holders);
         unsigned left_out = 0;
+        bool all_lack_data = true;
         struct name_state state;
         if (rq->ret_left_out != NULL) {
                 TRY(leave_out(y, holders, all, &left_out));
@@ -223,8 +227,10 @@ static struct err *spread(struct syncing *y, const struct replica_report *own, c
         }
         for (unsigned i = 0; i < all; i++) {
                 const struct replica_report *r = flow__report_from(&y->survey, 0, holders[i]->target);
-                if (!(left_out & 1u << i) && (data.complete ? needs_repair(r, own) : is_behind(r, own)))
+                if (!(left_out & 1u << i) && (data.complete ? needs_repair(r, own) : is_behind(r, own))) {
                         holders[count++] = holders[i];
+                        all_lack_data &= r != NULL && (r->deferred || stamp_cmp(r->revision.stamp, own->revision.stamp) != 0);
+                }
         }
         if (count == 0)
                 return NULL;
@@ -235,6 +241,8 @@ static struct err *spread(struct syncing *y, const struct replica_report *own, c
         TRY(flow__local_small(y->node, &y->arena, &state));
         state.ticket = stamp_cmp(rq->made.stamp, own->revision.stamp) == 0 ? rq->ticket : rq->prefetch;
         state.base = revision_cmp(rq->made, own->revision) == 0 ? rq->base : own->revision;
+        if (data.complete && all_lack_data && state.ticket == 0)
+                data.grouped = flow__include_file(y->node, y->snap, &y->charge, &y->arena, &state);
         data.fetch = state.n > 1 || (flow__row_has_data(&state.rows[0].meta) && state.small.p == NULL);
         return flow__send_state(y->node, y->snap, &state, data, holders, count);
 }
@@ -402,27 +410,65 @@ struct err *flow__replica_fill_locked(struct node *n, const struct snapshot *s, 
         return deferred ? flow__replica_sync_locked(n, s, b, name, &(struct sync_request){ .for_client = true }, &unused) : NULL;
 }
 
+static struct err *sync_owned(struct syncing *y, const char *also, struct revision *ret, bool *ret_copied)
+{
+        int64_t deadline = clock_mono_ns() + LOCK_WAIT_NS;
+        TRY(cluster_wait_open(y->node->cluster, y->snap->placement.epoch, deadline));
+        y->may_postpone = true;
+        TRY(flow__local_is_large(y->node, y->bucket->bid, y->name)
+                    ? sync_large(y, also, deadline, ret)
+                    : lock_and_sync(y, &(struct sync_request){ .also = also }, deadline, ret));
+        y->may_postpone = false;
+        if (y->postponed)
+                TRY(sync_large(y, also, clock_mono_ns() + LOCK_WAIT_NS, ret));
+        if (ret_copied != NULL)
+                *ret_copied = y->copied;
+        return NULL;
+}
+
 struct err *flow__replica_sync(struct node *n, const struct snapshot *s, const struct bucket *b,
-                               struct str name, const char *also, struct revision *ret, bool *ret_copied)
+                               struct str name, struct revision *ret, bool *ret_copied)
 {
         AUTO_SYNCING struct syncing y;
-        int64_t deadline = clock_mono_ns() + LOCK_WAIT_NS;
         syncing_init(&y, n, s, b, name);
+        const struct obj_key key = { b->bid, y.name };
         int owner = placement_owner(&s->placement, y.digest);
         if (owner < 0)
                 return err_new(ERR_UNAVAILABLE, "no target is active");
-        if (!flow__is_self(s, s->placement.ids[owner]))
-                return flow__offer(n, s, snapshot_member(s, str_of(s->placement.ids[owner])), b->bid, y.name, ret, ret_copied);
-        TRY(cluster_wait_open(n->cluster, s->placement.epoch, deadline));
-        y.may_postpone = true;
-        TRY(flow__local_is_large(n, b->bid, y.name) ? sync_large(&y, also, deadline, ret)
-                                                    : lock_and_sync(&y, &(struct sync_request){ .also = also }, deadline, ret));
-        y.may_postpone = false;
-        if (y.postponed)
-                TRY(sync_large(&y, also, clock_mono_ns() + LOCK_WAIT_NS, ret));
-        if (ret_copied != NULL)
-                *ret_copied = y.copied;
+        if (flow__is_self(s, s->placement.ids[owner]))
+                return sync_owned(&y, NULL, ret, ret_copied);
+        return flow__offer(n, s, snapshot_member(s, str_of(s->placement.ids[owner])), &key,
+                           flow__file_to_offer(n, s, &key), ret, ret_copied);
+}
+
+/* It cannot take the way of a large name, because the caller has that claim. */
+static struct err *sync_with_file(struct syncing *y, const char *from, struct revision *ret,
+                                  bool *ret_copied)
+{
+        int64_t deadline = clock_mono_ns() + LOCK_WAIT_NS;
+        TRY(cluster_wait_open(y->node->cluster, y->snap->placement.epoch, deadline));
+        TRY(lock_and_sync(y, &(struct sync_request){ .also = from }, deadline, ret));
+        *ret_copied = y->copied;
         return NULL;
+}
+
+/* Every holder offers the name. The claim lasts until the file has its record, so that it is read only once. */
+struct err *flow__replica_take_offer(struct node *n, const struct snapshot *s,
+                                     const struct bucket *b, struct str name, const char *from,
+                                     uint64_t file, struct revision *ret, bool *ret_copied)
+{
+        AUTO_SYNCING struct syncing y;
+        struct flow_claim claim;
+        syncing_init(&y, n, s, b, name);
+        const struct obj_key key = { b->bid, y.name };
+        if (!flow__wants_file(n, &key, file) || flow__local_is_large(n, b->bid, y.name))
+                return sync_owned(&y, from, ret, ret_copied);
+        TRY(flow__claim(n, b->bid | BID_COPIES, y.name, clock_mono_ns() + LOCK_WAIT_NS, &claim));
+        if (flow__wants_file(n, &key, file))
+                y.prefetched = flow__read_file_ahead(n, b, snapshot_member(s, str_of(from)), y.name);
+        struct err *e = y.prefetched != NULL ? sync_with_file(&y, from, ret, ret_copied) : NULL;
+        flow__unclaim(n, &claim);
+        return y.prefetched != NULL ? e : sync_owned(&y, from, ret, ret_copied);
 }
 
 static bool has_checked_head(struct syncing *y)

@@ -51,6 +51,11 @@ MUST_CHECK struct err *flow__replica_fill_locked(struct node *n, const struct sn
  * The holders read the data of a large name before the lock is taken. *ret_copied, which may be null,
  * says whether this call gave the name to a holder that lacked it. */
 MUST_CHECK struct err *flow__replica_sync(struct node *n, const struct snapshot *s, const struct bucket *b,
-                                          struct str name, const char *also, struct revision *ret, bool *ret_copied);
+                                          struct str name, struct revision *ret, bool *ret_copied);
+/* The owner's part of that, for the target `from`, whose copy counts too. `file` is as in struct offer_args. */
+MUST_CHECK struct err *flow__replica_take_offer(struct node *n, const struct snapshot *s,
+                                                const struct bucket *b, struct str name,
+                                                const char *from, uint64_t file,
+                                                struct revision *ret, bool *ret_copied);
 
 #endif

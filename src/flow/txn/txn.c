@@ -365,7 +365,7 @@ static struct err *resend(struct flow_txn *t, struct revision made, bool *locked
         if (*locked) /* the new owner may have to write here */
                 flow__unclaim(t->node, &t->claim);
         *locked = false;
-        return flow__replica_sync(t->node, s, b, name, NULL, ret, NULL);
+        return flow__replica_sync(t->node, s, b, name, ret, NULL);
 }
 
 /* For a change that has not reached all holders at once. Takes e, the reason. */

@@ -19,14 +19,17 @@ static struct err *describe(struct store *s, const struct obj_key *key, struct s
         return NULL;
 }
 
-void upload_describe(struct store *s, const struct obj_key *key, struct stamp stamp,
-                     struct content_id id, bool fast)
+void upload_note_undescribed(struct err *e)
 {
-        struct err *e = describe(s, key, stamp, id, fast);
-
         if (err_code(e) == ERR_NOT_FOUND) /* deleted or replaced meanwhile */
                 err_free(e);
         else if (e)
                 log_err(LOG_WARN, LOG_FOLDER, e,
                         "the description of a data file could not be written");
+}
+
+void upload_describe(struct store *s, const struct obj_key *key, struct stamp stamp,
+                     struct content_id id, bool fast)
+{
+        upload_note_undescribed(describe(s, key, stamp, id, fast));
 }

@@ -134,6 +134,8 @@ MUST_CHECK struct err *upload_commit_adoption(struct put *p, const struct put_at
 /* After a commit: describes a content file by the record that now names it, so that fsck can rebuild it. Failure is
  * logged only. */
 void upload_describe(struct store *s, const struct obj_key *key, struct stamp stamp, struct content_id id, bool fast);
+/* Takes the result of describing a file, and logs a failure. */
+void upload_note_undescribed(struct err *e);
 static inline void cleanup_mountpath(struct mountpath **mp)
 {
         if (*mp)
