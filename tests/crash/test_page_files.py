@@ -30,18 +30,25 @@ class Machines(Cluster):
             self.disks[member].umount()
             self.disks[member].mount()
 
-    def restart(self, member: Member, fault: str) -> None:
+    def restart(self, member: Member, *faults: str) -> None:
         assert not member.alive() or member.stop() == 0
-        member.env["ORLOP_FAULT"] = fault
+        member.env["ORLOP_FAULT"] = ";".join([pages.ALWAYS_GROUPS, *faults])
         member.start()
         self.settle().rebalanced()
 
-    def create(self, bucket: str) -> None:
+    def start_all(self) -> None:
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(Member.start, self.members))
+        self.settle().rebalanced()
+
+    def create(self, bucket: str, versions: bool = False) -> None:
         with self.wire() as w:
             w.expect(w.create_bucket(bucket, {"redundancy": "3"}))
+            if versions:
+                w.expect(w.request("PUT", f"/s3/{bucket}?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"))
 
-    def promote(self, bucket: str, objects: dict[str, bytes]) -> str:
-        self.create(bucket)
+    def promote(self, bucket: str, objects: dict[str, bytes], versions: bool = False) -> str:
+        self.create(bucket, versions)
         with pages.files(objects) as folder:
             return pages.wait(self, pages.start_promote(self, bucket, folder))
 
@@ -51,10 +58,19 @@ class Machines(Cluster):
             assert [name for name, data in objects.items() if w.expect(w.get(bucket, name))[2] != data] == []
 
     def files_of(self, member: Member) -> list[bytes]:
-        return [path.read_bytes() for path in member.dirs[0].glob("orlop/content/*/*")]
+        return [path.read_bytes() for path in member.dirs[0].glob("orlop/content/*/*") if not path.suffix]
 
-    def was_slow(self) -> bool:
-        return any("a group of files was slow" in member.log() for member in self.members)
+    def lacks(self, member: Member, objects: dict[str, bytes]) -> list[str]:
+        """It reads the disk, so that no repair can hide a loss."""
+        files = {data[:64]: data for data in self.files_of(member)}
+        return [name for name, data in objects.items() if not files.get(data[:64], b"").startswith(data)]
+
+    def flushes(self, members: list[Member]) -> int:
+        return sum(self.disks[member].flushes() for member in members)
+
+
+def samples(kind: str, count: int = 300) -> dict[str, bytes]:
+    return {f"{i:04}": random.Random(f"{kind}{i}").randbytes(33_000 + i) for i in range(count)}
 
 
 @pytest.fixture(scope="module")
@@ -72,20 +88,20 @@ def c() -> Iterator[Machines]:
             disk.attach()
             disk.mount()
             member.dirs = [disk.mnt / "disk"]
+            member.env["ORLOP_FAULT"] = pages.ALWAYS_GROUPS
         undo.enter_context(c).rebalanced()
         yield c
 
 
 def test_few_syncs_make_all_copies_durable(c: Machines) -> None:
     """Single writes take eight flushes and two calls for each object."""
-    before = sum(disk.flushes() for disk in c.disks.values()), pages.metric(c.members, "worker_tasks_total")
+    before = c.flushes(c.members), pages.metric(c.members, "worker_tasks_total")
     assert c.promote("promoted", OBJECTS) == ""
     c.create("copied")
     assert pages.wait(c, pages.start_copy(c, "promoted", "copied")) == ""
-    flushes = (sum(disk.flushes() for disk in c.disks.values()) - before[0]) / (2 * len(OBJECTS))
+    flushes = (c.flushes(c.members) - before[0]) / (2 * len(OBJECTS))
     tasks = (pages.metric(c.members, "worker_tasks_total") - before[1]) / (2 * len(OBJECTS))
     print(f"{flushes:.2f} flushes and {tasks:.2f} tasks for each object")
-    was_slow = c.was_slow()
     assert c.promote("few", FEW) == ""
 
     c.cut_power(c.members)
@@ -93,12 +109,46 @@ def test_few_syncs_make_all_copies_durable(c: Machines) -> None:
     for member in c.members:  # before a repair can hide a loss
         files = sorted(c.files_of(member))
         assert len(files) == len(expected) and all(map(bytes.startswith, files, expected)), member.name
-    with ThreadPoolExecutor() as pool:
-        list(pool.map(Member.start, c.members))
-    c.settle()
+    c.start_all()
     for bucket, objects in ("promoted", OBJECTS), ("copied", OBJECTS), ("few", FEW):
         c.check(bucket, objects)
-    assert (flushes < 2 and tasks < 1.5) or was_slow
+    assert flushes < 2 and tasks < 1.5
+
+
+def test_the_descriptions_of_versions_share_their_syncs(c: Machines) -> None:
+    """fsck takes a version's ID from a second file at its owner."""
+    objects, before = samples("versions"), c.flushes(c.members)
+    assert c.promote("versions", objects, versions=True) == ""
+    flushes = (c.flushes(c.members) - before) / len(objects)
+    print(f"{flushes:.2f} flushes for each version")
+    c.cut_power(c.members)
+    described = [path.read_bytes() for member in c.members for path in member.dirs[0].glob("orlop/content/*/*.self")]
+    assert sorted(text[42:46].decode() for text in described) == sorted(objects)  # The name follows the header and the bucket.
+    assert [c.lacks(member, objects) for member in c.members] == [[], [], []]
+    c.start_all()
+    c.check("versions", objects)
+    assert flushes < 2
+
+
+@pytest.mark.parametrize("number", [1, 2], ids=["xfs", "ext4"])
+def test_a_repair_shares_its_syncs(c: Machines, number: int) -> None:
+    """The node that returns owns a third of the names, and is a holder of the others. Single copies take three flushes."""
+    victim, bucket, objects = c.members[number], f"repaired{number}", samples(f"repaired{number}")
+    assert victim.stop() == 0
+    assert c.promote(bucket, objects) == ""
+    c.admin("set-config", {"rebalance": {"enabled": False}})
+    victim.start()
+    c.settle()
+    before = c.flushes([victim])
+    c.admin("set-config", {"rebalance": {"enabled": True}})
+    c.rebalanced()
+    flushes = (c.flushes([victim]) - before) / len(objects)
+    print(f"{flushes:.2f} flushes for each repaired object")
+    c.cut_power([victim])
+    assert c.lacks(victim, objects) == []
+    c.restart(victim)
+    c.check(bucket, objects)
+    assert flushes < 1
 
 
 def test_a_failed_group_is_written_again(c: Machines) -> None:
@@ -119,5 +169,5 @@ def test_a_node_loses_power_before_a_group_is_synced(c: Machines) -> None:
     until("the crash", lambda: not victim.alive())
     c.cut_power([victim])
     c.check("crashed", OBJECTS)
-    c.restart(victim, "")
+    c.restart(victim)
     c.check("crashed", OBJECTS)

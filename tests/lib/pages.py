@@ -16,6 +16,8 @@ from lib.orlop import Cluster, until
 from lib.wire import Wire
 
 PROMOTE_ROOT = pathlib.Path("/var/lib/ais/promote")
+# As ORLOP_FAULT, it keeps a node from syncing files singly after a group that a busy machine has made slow.
+ALWAYS_GROUPS = "point:store.groups.pause:1+:EIO"
 
 
 def start(c: Cluster, method: str, path: str, action: str, value: object, name: str = "") -> str:

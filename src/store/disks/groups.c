@@ -5,6 +5,7 @@
 #include "store/disks/groups.h"
 
 #include "base/log_limit.h"
+#include "os/fault.h"
 #include "store/disks/handover.h"
 
 /* A group of 8 MiB takes a hard disk a tenth of that. */
@@ -37,9 +38,17 @@ static void group_unref(struct group *g)
         free(g);
 }
 
+/* Tests of groups fail here, so that a busy machine does not turn them into tests of single files. */
+static struct err *begin_pause(void)
+{
+        FAULT_POINT("store.groups.pause");
+        return NULL;
+}
+
 void disk_pause_groups(struct mountpath *mp)
 {
-        if (!content_takes_groups(mp->contents))
+        AUTO_ERR struct err *e = begin_pause();
+        if (e != NULL || !content_takes_groups(mp->contents))
                 return;
         log_info("%s: a group of files was slow, so bulk work syncs each file for a minute",
                  mp->path);
