@@ -36,12 +36,13 @@ def user(c: Cluster) -> Account:
 
 
 def new_bucket(user: Account, *settings: str) -> str:
-    """Its folder team/in/ has the objects."""
+    """Its folder team/in/ has the objects. A second bucket, whose name ends in -out, is for their copies."""
     admin, bucket = admin_of(user.cluster), f"bucket{next(numbers)}"
-    admin.orlop("bucket", "create", f"ais://{bucket}")
-    if settings:
-        admin.orlop("bucket", "settings", "set", f"ais://{bucket}", *settings)
-    admin.give_folder(user, bucket)
+    for name in bucket, f"{bucket}-out":
+        admin.orlop("bucket", "create", f"ais://{name}")
+        if settings:
+            admin.orlop("bucket", "settings", "set", f"ais://{name}", *settings)
+    admin.give_folder(user, bucket, f"{bucket}-out")
     with pages.files({f"team/in/{name}": data for name, data in OBJECTS.items()}) as folder, in_pages(user.cluster, "promote"):
         assert pages.wait(user.cluster, pages.start_promote(user.cluster, bucket, folder, rcr=True)) == ""
     return bucket
@@ -59,12 +60,13 @@ def in_pages(c: Cluster, what: str, most: float = 0.75) -> Iterator[None]:
 
 
 def contents(user: Account, bucket: str, folder: str) -> dict[str, bytes]:
+    bucket += "" if folder == "in/" else "-out"
     with user.folder_wire() as w:
-        return {name.removeprefix(folder): w.expect(w.get(bucket, name))[2] for name in w.names(bucket, prefix=folder)}
+        return {name.rpartition("/")[2]: w.expect(w.get(bucket, name))[2] for name in w.names(bucket, prefix=folder)}
 
 
 def copy(user: Account, bucket: str, to: str) -> None:
-    user.orlop("cp", "-r", f"ais://{bucket}/team/in/", f"ais://{bucket}/team/{to}/")
+    user.orlop("bucket", "cp", f"ais://{bucket}", f"ais://{bucket}-out", "--prefix=team/in/", f"--prepend=team/{to}/", "--wait")
 
 
 def test_encrypted_objects(c: Cluster, user: Account) -> None:
@@ -89,14 +91,14 @@ def test_while_a_target_is_down_and_after_its_return(c: Cluster, user: Account, 
     with in_pages(c, "overwrite"):
         copy(user, bucket, "new")
     with contextlib.nullcontext() if settings else in_pages(c, "delete"):  # A new holder must first get the old version.
-        user.orlop("rm", "-r", "--yes", f"ais://{bucket}/team/old/")
+        user.orlop("rm", "-r", "--force", f"ais://{bucket}-out/team/old/")
 
     victim.start()
     c.settle()
     assert contents(user, bucket, "in/") == OBJECTS
     with in_pages(c, "copy after the return"):
         copy(user, bucket, "newer")
-    user.orlop("rm", "-r", "--yes", f"ais://{bucket}/team/in/")
+    user.orlop("rm", "-r", "--force", f"ais://{bucket}/team/in/")
     c.admin("set-config", {"rebalance": {"enabled": True}})
     c.rebalanced()
     assert [contents(user, bucket, f"{folder}/") for folder in ("in", "old", "new", "newer")] == [{}, {}, OBJECTS, OBJECTS]

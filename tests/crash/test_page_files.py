@@ -83,7 +83,7 @@ def c() -> Iterator[Machines]:
         undo.callback(shutil.rmtree, c.root, ignore_errors=True)
         for member, fs in zip(c.members, ("ext4", "xfs", "ext4"), strict=True):
             member.dir.mkdir()
-            c.disks[member] = disk = loopfs.LoopFs(fs, member.dir, 600)
+            c.disks[member] = disk = loopfs.LoopFs(fs, member.dir, 6000)  # With less than 4 GiB free, versions take no pages.
             undo.callback(disk.detach)
             disk.attach()
             disk.mount()
