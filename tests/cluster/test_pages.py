@@ -62,8 +62,8 @@ def targets(c: Cluster) -> list[Member]:
 @contextlib.contextmanager
 def in_pages(c: Cluster, what: str, copies: int) -> Iterator[None]:
     """Single changes need more than one commit for every three copies, and with three copies two calls for each object.
-    A commit has at most one sync, and a call is one task of a worker. The limits allow for a few pages that are made
-    singly, because they have met a change of the cluster metadata, such as the end of the previous job."""
+    A commit has at most one sync, and a call is one task of a worker. The limits allow for the tasks that
+    start and end the job."""
     counters = "store_commit_batches_total", "worker_tasks_total"
     before = [metric(targets(c), name) for name in counters]
     yield

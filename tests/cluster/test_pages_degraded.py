@@ -82,6 +82,7 @@ def test_encrypted_objects(c: Cluster, user: Account) -> None:
 def test_while_a_target_is_down_and_after_its_return(c: Cluster, user: Account, settings: tuple[str, ...]) -> None:
     """No rebalance runs, so the bucket stays unsettled, and the commits are only those of the jobs."""
     bucket, victim = new_bucket(user, *settings), c.members[3]
+    assert victim.alive()
     copy(user, bucket, "old")
     c.admin("set-config", {"rebalance": {"enabled": False}})
     assert victim.stop() == 0

@@ -134,7 +134,7 @@ void flow_delete_page(struct node *n, const struct bucket *b, struct flow_deleti
                         break;
                 txns[begun] = &all[begun].txn;
         }
-        flow__txn_page(n, s, b, txns, begun);
+        flow__txn_page(n, s, b, flow__page_holds, txns, begun);
         for (unsigned i = 0; i < begun; i++)
                 end_deletion(n, b, &all[i], &list[i]);
 }

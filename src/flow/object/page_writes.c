@@ -94,9 +94,9 @@ static struct err *begin_version(struct flow_page *p, const struct bucket *b,
         return NULL;
 }
 
-/* Commits the writes that are not done yet. */
-static void commit_under(struct flow_page *p, const struct snapshot *s)
+static void commit_here(struct flow_page *p)
 {
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
         const struct bucket *b = flow__bucket_for_page(p->node, s, p->bucket->bid);
         struct flow_page_version *versions = arena_alloc(&p->arena, p->count * sizeof(*versions));
         struct version_memory *memory = arena_alloc(&p->arena, p->count * sizeof(*memory));
@@ -105,8 +105,6 @@ static void commit_under(struct flow_page *p, const struct snapshot *s)
         if (b == NULL || versions == NULL || memory == NULL)
                 return;
         for (unsigned i = 0; i < p->count; i++) {
-                if (p->writes[i].result->done)
-                        continue;
                 AUTO_ERR struct err *e =
                         begin_version(p, b, &p->writes[i], &memory[i], &versions[begun]);
                 if (e == NULL)
@@ -124,16 +122,6 @@ static void commit_under(struct flow_page *p, const struct snapshot *s)
                 else
                         err_free(e);
         }
-}
-
-/* Files take long enough to meet a change of the cluster metadata, such as the start of their own job. */
-static void commit_here(struct flow_page *p)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
-        commit_under(p, s);
-        AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(p->node->cluster);
-        if (now != s && p->file_bytes > 0)
-                commit_under(p, now);
 }
 
 /* ---- at another node ---- */

@@ -696,11 +696,16 @@ static void prepare_page(struct node *n, const struct snapshot *s, const struct 
         own_page(n, s, &(struct owning){ .bucket = b, .list = list, .txns = txns }, staged);
 }
 
-/* Does not wait. What the caller has decided under `s` holds only if that is still the snapshot. */
-static bool lock_in_page(struct flow_txn *t, const struct snapshot *s, const struct bucket *b)
+/* Does not wait. */
+static bool lock_in_page(struct flow_txn *t, const struct snapshot *s, const struct bucket *b,
+                         flow_page_holds_fn *holds)
 {
-        return t->own.snap == s && (!flow__is_replicated(s, b) ||
-                                    flow__try_claim(t->node, b->bid, t->change.key.name, &t->claim));
+        const struct snapshot *now = t->own.snap;
+        if (now == NULL || now->placement.epoch != s->placement.epoch ||
+            snapshot_bucket_by_id(now, b->bid) != b || (now != s && !holds(t->node, s, now, b)))
+                return false;
+        return !flow__is_replicated(s, b) ||
+               flow__try_claim(t->node, b->bid, t->change.key.name, &t->claim);
 }
 
 /* Asks all holders at once whether prepare() would have to copy anything. */
@@ -730,12 +735,13 @@ static bool enter_in_page(struct flow_txn *t, const struct bucket *b, struct flo
 
 /* Sets `done` for the changes that have begun, and ends the others. */
 static void begin_page(struct node *n, const struct snapshot *s, const struct bucket *b,
-                       struct flow_page_change *const *list, struct flow_txn *txns, unsigned count)
+                       flow_page_holds_fn *holds, struct flow_page_change *const *list,
+                       struct flow_txn *txns, unsigned count)
 {
         bool locked[STORE_PAGE_MAX], ready[STORE_PAGE_MAX];
         prepare_page(n, s, b, list, txns, count);
         for (unsigned i = 0; i < count; i++)
-                ready[i] = locked[i] = lock_in_page(&txns[i], s, b);
+                ready[i] = locked[i] = lock_in_page(&txns[i], s, b, holds);
         check_holders(n, s, b, txns, ready, count);
         for (unsigned i = 0; i < count; i++) {
                 list[i]->done = ready[i] && enter_in_page(&txns[i], b, list[i]);
@@ -748,7 +754,7 @@ static void begin_page(struct node *n, const struct snapshot *s, const struct bu
 }
 
 void flow__txn_page(struct node *n, const struct snapshot *s, const struct bucket *b,
-                    struct flow_page_change *const *list, unsigned count)
+                    flow_page_holds_fn *holds, struct flow_page_change *const *list, unsigned count)
 {
         STOP_SHIELD();
         ASSERT(count <= STORE_PAGE_MAX);
@@ -759,7 +765,7 @@ void flow__txn_page(struct node *n, const struct snapshot *s, const struct bucke
         unsigned begun = 0;
         if (txns == NULL || endings == NULL)
                 return;
-        begin_page(n, s, b, list, txns, count);
+        begin_page(n, s, b, holds, list, txns, count);
         for (unsigned i = 0; i < count; i++) {
                 if (!list[i]->done)
                         continue;

@@ -61,9 +61,14 @@ struct flow_page_change {
 };
 /* Whether changes of the bucket can be made in pages under this snapshot. */
 bool flow__txn_takes_pages(struct node *n, const struct snapshot *s, const struct bucket *b);
+/* Whether what the caller has decided under `then` holds under `now`, which has the same epoch and bucket properties. */
+typedef bool flow_page_holds_fn(struct node *n, const struct snapshot *then,
+                                const struct snapshot *now, const struct bucket *b);
 /* Runs up to STORE_PAGE_MAX whole transactions, but only if they can begin without waiting, with one commit on each disk
- * and one call to each holder. It requires flow__txn_takes_pages(), and makes none once `s` is outdated. */
-void flow__txn_page(struct node *n, const struct snapshot *s, const struct bucket *b, struct flow_page_change *const *list, unsigned count);
+ * and one call to each holder. It requires flow__txn_takes_pages(), and makes none once `s` no longer holds. */
+void flow__txn_page(struct node *n, const struct snapshot *s, const struct bucket *b,
+                    flow_page_holds_fn *holds, struct flow_page_change *const *list,
+                    unsigned count);
 /* A whole transaction that changes custom metadata. `only` is the stamp that the record must have, or null. */
 MUST_CHECK struct err *flow__txn_set_custom(struct node *n, const struct bucket *b, struct str name,
                                             const struct stamp *only, struct str custom, bool replace);

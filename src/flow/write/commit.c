@@ -1,6 +1,7 @@
 /* flow/write/commit.c: see commit.h. */
 #include "flow/write/commit.h"
 
+#include "cluster/encryption.h"
 #include "flow/changes/record.h"
 #include "flow/cloud/object.h"
 #include "flow/layout/layout.h"
@@ -13,6 +14,7 @@
 #include "flow/own/limits.h"
 #include "flow/own/parts.h"
 #include "flow/txn/txn.h"
+#include "meta/encryption.h"
 #include "meta/features.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -213,6 +215,18 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
         return conclude(n, b, &c, e, a);
 }
 
+bool flow__page_holds(struct node *n, const struct snapshot *then, const struct snapshot *now,
+                      const struct bucket *b)
+{
+        const struct encryption *before = snapshot_encryption(then, b->bid);
+        const struct encryption *after = snapshot_encryption(now, b->bid);
+        bool encrypts_alike = before == NULL || after == NULL
+                                      ? before == after
+                                      : before->kind == after->kind &&
+                                                strcmp(before->name, after->name) == 0;
+        return encrypts_alike && !flow__is_watched(n, now, b);
+}
+
 struct paged {
         struct committing commit;
         struct flow_page_change txn;
@@ -237,7 +251,7 @@ void flow__commit_page(struct node *n, const struct snapshot *s, const struct bu
                 if (e == NULL && (e = admit(n, s, b, c, true)) == NULL)
                         txns[admitted++] = &all[i].txn;
         }
-        flow__txn_page(n, s, b, txns, admitted);
+        flow__txn_page(n, s, b, flow__page_holds, txns, admitted);
         for (unsigned i = 0; i < count; i++) {
                 list[i].done = all != NULL && all[i].txn.done;
                 if (!list[i].done)

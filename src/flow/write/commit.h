@@ -30,6 +30,9 @@ struct flow_page_version {
         bool done;       /* out; false: nothing has happened. The put is ended in any case. */
         struct err *err; /* out */
 };
+/* The flow_page_holds_fn (txn/txn.h) of all pages: no encryption or change log has been set up meanwhile. */
+bool flow__page_holds(struct node *n, const struct snapshot *then, const struct snapshot *now,
+                      const struct bucket *b);
 /* flow__commit() for those that need not wait, as flow__txn_page() makes them. */
 void flow__commit_page(struct node *n, const struct snapshot *s, const struct bucket *b,
                        struct flow_page_version *list, unsigned count, struct arena *a);
