@@ -2,7 +2,7 @@ orlop_library(flow USES cluster backend store host ec archive meta net os base)
 # The simulation of replication takes over time, the calls between nodes, and the loss of disks.
 if(TARGET flow_sim_replica_test)
   foreach(f clock_mono_ns clock_sleep_ns rpc_fanout rpc_call rpc_call_with rpc_send rpc_start rpc_begin flow__claim
-          store_lacks store_home_survives store_name_end store_name_confirm store_name_replace store_commit_page store_takes_groups sem_wait_for
+          store_lacks store_home_survives store_name_end store_name_confirm store_name_replace store_commit_page store_takes_groups store_stage_group rpc_bulk_is_sharing sem_wait_for
           flow__release_later flow__layout_repair random_u64
           flow__slice_remove flow__small_max flow__replica_sync_locked flow__local_is_large flow__size_is_large
           flow__placeholder_check_list random_id store_open_object store_check store_admit store_put_begin store_put_commit store_doubt flow__mend_later

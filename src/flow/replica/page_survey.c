@@ -59,18 +59,21 @@ void flow__need_no_copies(struct node *n, const struct snapshot *s, const struct
                           const struct str *names, bool *ready, unsigned count)
 {
         AUTO_BUF struct buf target = BUF_INIT;
-        AUTO_FREE struct rpc_fan *calls = calloc((size_t)count * BUCKET_COPIES_MAX + 1, sizeof(*calls));
+        AUTO_FREE struct rpc_fan *calls =
+                calloc((size_t)count * BUCKET_COPIES_MAX + 1, sizeof(*calls));
         const struct survey_args args = { .bid = b->bid, .epoch = s->placement.epoch };
         struct question questions[RPC_BULK_MAX] = {};
         struct rpc_request rq = {};
         unsigned ncalls = 0;
         ASSERT(count <= RPC_BULK_MAX);
-        AUTO_ERR struct err *unprepared = rpc_prepare(RPC_ARGS(&flow__survey_spec, &args), &target, &rq);
+        AUTO_ERR struct err *unprepared =
+                rpc_prepare(RPC_ARGS(&flow__survey_spec, &args), &target, &rq);
         for (unsigned i = 0; i < count; i++) {
                 struct question *q = &questions[i];
                 q->first = ncalls;
                 ready[i] &= calls != NULL && unprepared == NULL;
-                AUTO_ERR struct err *e = ready[i] ? add_calls(n, s, b, names[i], rq, q, calls) : NULL;
+                AUTO_ERR struct err *e =
+                        ready[i] ? add_calls(n, s, b, names[i], rq, q, calls) : NULL;
                 ready[i] &= e == NULL;
                 ncalls += q->count;
         }

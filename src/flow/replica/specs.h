@@ -39,7 +39,8 @@ struct offer_args {
         struct obj_key key;
         uint64_t epoch;
         struct str from;
-        uint64_t file; /* the birth of the sender's head, if its data suits a group of files; else 0 */
+        uint64_t
+                file; /* the birth of the sender's head, if its data suits a group of files; else 0 */
 };
 extern const struct rpc_spec flow__offer_spec;
 

@@ -410,12 +410,13 @@ struct err *flow__replica_fill_locked(struct node *n, const struct snapshot *s, 
         return deferred ? flow__replica_sync_locked(n, s, b, name, &(struct sync_request){ .for_client = true }, &unused) : NULL;
 }
 
+/* A caller that has read data ahead holds the claim that sync_large() would take. */
 static struct err *sync_owned(struct syncing *y, const char *also, struct revision *ret, bool *ret_copied)
 {
         int64_t deadline = clock_mono_ns() + LOCK_WAIT_NS;
         TRY(cluster_wait_open(y->node->cluster, y->snap->placement.epoch, deadline));
         y->may_postpone = true;
-        TRY(flow__local_is_large(y->node, y->bucket->bid, y->name)
+        TRY(y->prefetched == NULL && flow__local_is_large(y->node, y->bucket->bid, y->name)
                     ? sync_large(y, also, deadline, ret)
                     : lock_and_sync(y, &(struct sync_request){ .also = also }, deadline, ret));
         y->may_postpone = false;
@@ -441,17 +442,6 @@ struct err *flow__replica_sync(struct node *n, const struct snapshot *s, const s
                            flow__file_to_offer(n, s, &key), ret, ret_copied);
 }
 
-/* It cannot take the way of a large name, because the caller has that claim. */
-static struct err *sync_with_file(struct syncing *y, const char *from, struct revision *ret,
-                                  bool *ret_copied)
-{
-        int64_t deadline = clock_mono_ns() + LOCK_WAIT_NS;
-        TRY(cluster_wait_open(y->node->cluster, y->snap->placement.epoch, deadline));
-        TRY(lock_and_sync(y, &(struct sync_request){ .also = from }, deadline, ret));
-        *ret_copied = y->copied;
-        return NULL;
-}
-
 /* Every holder offers the name. The claim lasts until the file has its record, so that it is read only once. */
 struct err *flow__replica_take_offer(struct node *n, const struct snapshot *s,
                                      const struct bucket *b, struct str name, const char *from,
@@ -461,12 +451,12 @@ struct err *flow__replica_take_offer(struct node *n, const struct snapshot *s,
         struct flow_claim claim;
         syncing_init(&y, n, s, b, name);
         const struct obj_key key = { b->bid, y.name };
-        if (!flow__wants_file(n, &key, file) || flow__local_is_large(n, b->bid, y.name))
+        if (!flow__wants_file(n, &key, file))
                 return sync_owned(&y, from, ret, ret_copied);
         TRY(flow__claim(n, b->bid | BID_COPIES, y.name, clock_mono_ns() + LOCK_WAIT_NS, &claim));
         if (flow__wants_file(n, &key, file))
                 y.prefetched = flow__read_file_ahead(n, b, snapshot_member(s, str_of(from)), y.name);
-        struct err *e = y.prefetched != NULL ? sync_with_file(&y, from, ret, ret_copied) : NULL;
+        struct err *e = y.prefetched != NULL ? sync_owned(&y, from, ret, ret_copied) : NULL;
         flow__unclaim(n, &claim);
         return y.prefetched != NULL ? e : sync_owned(&y, from, ret, ret_copied);
 }

@@ -43,6 +43,7 @@
 #include "flow/replica/mend.h"
 #include "flow/sim/test_world.h"
 #include "os/sem.h"
+#include "store/put_group.h"
 #include "store/page.h"
 
 enum { NAMES = 3, STATES_MAX = 1024, STEPS = 70, DEPTH_MAX = 2, NO_PARENT = -1, SLICED_SIZE = 9 * SMALL_MAX, RELEASES_MAX = 16,
@@ -98,6 +99,7 @@ static struct {
         bool pages;    /* half of the writes are pages: test_pages.h */
         int *paged;    /* if the innermost request is a page: the state that it made of each name, or 0 */
         unsigned shared_commits, shared_installs, unknown_in_pages, paged_files;
+        unsigned unsettled_pages, files_read_ahead;
         unsigned acknowledged, refused, reads, lists, losses, purges, conversions, swept, drains, restored, large, returns;
         bool faults; /* of storage, in this seed */
         unsigned disks_away;        /* in test_homes.h */
@@ -314,6 +316,18 @@ WRAPPED(bool, store_takes_groups, (struct store * s))
         return true;
 }
 
+/* The simulation has no helpers, so its repairs would never send or read files for a group. */
+WRAPPED(bool, rpc_bulk_is_sharing, (void))
+{
+        return sim.pages;
+}
+
+WRAPPED(void, store_stage_group, (struct store_grouped * list, unsigned n))
+{
+        __real_store_stage_group(list, n);
+        sim.files_read_ahead += n == 1 && list->is_stored && sim.paged == NULL;
+}
+
 /* No disk is slow here, however busy the machine is. */
 WRAPPED(bool, sem_wait_for, (sem_t *s, int64_t patience_ns))
 {
@@ -514,6 +528,7 @@ static struct err *write_page(struct node *n, const struct bucket *b, bool delet
                 acknowledged++;
         }
         sim.acknowledged += acknowledged;
+        sim.unsettled_pages += acknowledged > 0 && !snapshot_bucket_is_settled(&n->cluster->view->pub, b->bid);
         return acknowledged == count ? NULL : err_static(ERR_UNAVAILABLE);
 }
 
@@ -1171,6 +1186,8 @@ int main(int argc, char **argv)
                 cmocka_unit_test(test_owner_dies_during_a_page),
                 cmocka_unit_test(test_holder_misses_a_page),
                 cmocka_unit_test(test_page_leaves_a_locked_name_out),
+                cmocka_unit_test(test_page_while_a_target_is_down),
+                cmocka_unit_test(test_page_keeps_the_only_copy_of_data),
                 cmocka_unit_test(test_page_schedules),
         };
         if (getenv("ORLOP_TEST_ONLY") != NULL)

@@ -131,6 +131,40 @@ static void test_page_leaves_a_locked_name_out(void **state)
         }
 }
 
+/* Of four targets, the one that becomes a holder has none of the names. */
+static void test_page_while_a_target_is_down(void **state)
+{
+        (void)state;
+        for (unsigned variant = 0; variant < 8; variant++) {
+                bool has_new_holder = variant & 1, versions = variant & 2;
+                start_with_one_owner(has_new_holder ? 4 : 3, versions);
+                down(variant & 4 ? A : B);
+                world_inform_all();
+                int states = histories->n;
+                bool done = try_write(PUT_PAGE);
+                require(done || (has_new_holder && versions), "a page has left a name out");
+                require((histories->n == states) == (has_new_holder && versions),
+                        "a page has added a version that a new holder cannot build on");
+                read_all();
+                up(variant & 4 ? A : B);
+                read_all();
+                end();
+        }
+}
+
+/* B has only the record of the object. */
+static void test_page_keeps_the_only_copy_of_data(void **state)
+{
+        (void)state;
+        for (enum write_kind kind = PUT_PAGE; kind <= DELETE_PAGE; kind++) {
+                defer_the_only_copy();
+                int states = histories->n;
+                require(!try_write(kind) && histories->n == states,
+                        "a page has discarded data that a holder relies on");
+                end();
+        }
+}
+
 /* A node with a lost disk takes no pages, so these schedules let the cluster recover often. */
 static void recover_quietly(void)
 {
@@ -151,6 +185,7 @@ static void test_page_schedules(void **state)
         uint64_t first = env_or("ORLOP_TEST_SEED", 1), seeds = env_or("ORLOP_TEST_SEEDS", 60);
         (void)state;
         sim.shared_commits = sim.shared_installs = sim.unknown_in_pages = sim.paged_files = 0;
+        sim.unsettled_pages = sim.files_read_ahead = 0;
         sim.pages = true;
         for (sim.seed = first; sim.seed < first + seeds; sim.seed++) {
                 w.random = hash_mix(sim.seed + (UINT64_C(1) << 40));
@@ -166,12 +201,14 @@ static void test_page_schedules(void **state)
                 finish();
         }
         sim.pages = false;
-        printf("%llu seeds with pages: %u at owners, %u at holders, %u unknown outcomes, %u "
-               "files\n",
+        printf("%llu seeds with pages: %u at owners, %u at holders, %u unsettled, %u unknown "
+               "outcomes, "
+               "%u files, %u files read ahead\n",
                (unsigned long long)seeds, sim.shared_commits, sim.shared_installs,
-               sim.unknown_in_pages, sim.paged_files);
-        assert_true(seeds < 50 ||
-                    (sim.shared_commits > 0 && sim.shared_installs > 0 && sim.paged_files > 0));
+               sim.unsettled_pages, sim.unknown_in_pages, sim.paged_files, sim.files_read_ahead);
+        assert_true(seeds < 50 || (sim.shared_commits > 0 && sim.shared_installs > 0 &&
+                                   sim.paged_files > 0 && sim.unsettled_pages > 0));
+        assert_true(seeds < 200 || sim.files_read_ahead > 0);
 }
 
 #endif

@@ -195,21 +195,26 @@ static void test_unfinished_write_and_a_full_holder(void **state)
         end();
 }
 
+static void defer_the_only_copy(void)
+{
+        start(4, 1, 0, false);
+        sim.relays = true;
+        assert_ok(put(&A->node, &w.bucket, histories->name, PUT_FILE));
+        histories->states[0] = stored_state(A, histories);
+        histories->states[0].parent = NO_PARENT;
+        change_copies(2);
+        world_inform_all();
+        must_write(DROP_VERSION); /* without versions, it changes the metadata */
+        require(stored_state(B, histories).deferred,
+                "a change of metadata has waited for the data");
+}
+
 /* B has only the record of the object when A replaces its data and crashes. */
 static void test_only_copy_of_data_is_replaced(void **state)
 {
         (void)state;
         for (enum write_kind kind = PUT_SMALL; kind <= DELETE; kind++) {
-                start(4, 1, 0, false);
-                sim.relays = true;
-                assert_ok(put(&A->node, &w.bucket, histories->name, PUT_FILE));
-                histories->states[0] = stored_state(A, histories);
-                histories->states[0].parent = NO_PARENT;
-                change_copies(2);
-                world_inform_all();
-                must_write(DROP_VERSION); /* without versions, it changes the metadata */
-                require(stored_state(B, histories).deferred,
-                        "a change of metadata has waited for the data");
+                defer_the_only_copy();
                 write_and_crash(kind);
                 (void)try_write(DROP_VERSION);
                 end();

@@ -29,9 +29,9 @@ struct flow_txn {
         struct http_charge charge; /* for the copy, and its message */
         struct layout_write slices;
         struct layout_write *listed; /* by the record: `slices`, or those that came with the data */
-        unsigned left_out; /* holders that have only a placeholder (struct sync_request) */
+        unsigned left_out;     /* holders that have only a placeholder (struct sync_request) */
         bool staged_by_writer; /* the data was at the holders before the transaction began */
-        bool in_page; /* the thread holds the locks of other names, so it must not wait */
+        bool in_page;          /* the thread holds the locks of other names, so it must not wait */
         bool had_versions;
         bool adds_data;
         bool writes_head; /* it stores data under the name, and not under the key of an older version */
@@ -39,8 +39,9 @@ struct flow_txn {
 /* Begins a change of `key`, which is borrowed until the end. `data` is what the change will store, or
  * null. After an error nothing has changed, and there is nothing to end. Errors: those of flow_own();
  * NO_SPACE at a holder. */
-MUST_CHECK struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str key, enum flow_use use,
-                                       const struct flow_source *data, struct flow_txn *ret);
+MUST_CHECK struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str key,
+                                       enum flow_use use, const struct flow_source *data,
+                                       struct flow_txn *ret);
 /* What the change must pass as put_attrs.layout. */
 static inline uint64_t flow__txn_layout(const struct flow_txn *t)
 {
@@ -49,15 +50,17 @@ static inline uint64_t flow__txn_layout(const struct flow_txn *t)
 /* Ends it after the store returned e (taken). UNAVAILABLE: whether the change counts is not known. */
 MUST_CHECK struct err *flow__txn_end(struct flow_txn *t, struct err *e);
 /* A whole transaction that commits a record with data. */
-MUST_CHECK struct err *flow__txn_commit(struct node *n, const struct bucket *b, struct str key, struct flow_write *w);
+MUST_CHECK struct err *flow__txn_commit(struct node *n, const struct bucket *b, struct str key,
+                                        struct flow_write *w);
 /* A whole transaction that deletes a record. `cond` may be null. */
-MUST_CHECK struct err *flow__txn_delete(struct node *n, const struct bucket *b, struct str key, const struct obj_cond *cond);
+MUST_CHECK struct err *flow__txn_delete(struct node *n, const struct bucket *b, struct str key,
+                                        const struct obj_cond *cond);
 /* One transaction of a page (docs/design/pages.md). */
 struct flow_page_change {
         struct store_change change; /* a PUT, a DELETE or a MARKER; it gets the result */
         struct flow_write *write;   /* of a PUT: `change` needs only its kind and key then */
         struct str data;            /* of a PUT, whose put is from store_put_begin_grouped() */
-        bool done;                  /* out; false: nothing has happened, and the put has not ended */
+        bool done; /* out; false: nothing has happened, and the put has not ended */
 };
 /* Whether changes of the bucket can be made in pages under this snapshot. */
 bool flow__txn_takes_pages(struct node *n, const struct snapshot *s, const struct bucket *b);
@@ -71,17 +74,20 @@ void flow__txn_page(struct node *n, const struct snapshot *s, const struct bucke
                     unsigned count);
 /* A whole transaction that changes custom metadata. `only` is the stamp that the record must have, or null. */
 MUST_CHECK struct err *flow__txn_set_custom(struct node *n, const struct bucket *b, struct str name,
-                                            const struct stamp *only, struct str custom, bool replace);
+                                            const struct stamp *only, struct str custom,
+                                            bool replace);
 
 /* After reading `key` as its owner with the result e (taken) and, on success, the metadata m: waits
  * until a client may see that result. CONFLICT: read again. */
-MUST_CHECK struct err *flow__confirm_read(struct node *n, const struct flow_ownership *o, const struct bucket *b,
-                                          struct str key, const struct obj_meta *m, struct err *e);
+MUST_CHECK struct err *flow__confirm_read(struct node *n, const struct flow_ownership *o,
+                                          const struct bucket *b, struct str key,
+                                          const struct obj_meta *m, struct err *e);
 /* The same after reading it from the source that flow_own() named. */
-MUST_CHECK struct err *flow__confirm_relayed(struct node *n, const struct flow_ownership *o, const struct bucket *b,
-                                             struct str key, struct err *e);
+MUST_CHECK struct err *flow__confirm_relayed(struct node *n, const struct flow_ownership *o,
+                                             const struct bucket *b, struct str key, struct err *e);
 /* Whether a read that ended with *e must start again, because the key may have moved meanwhile; *e is
  * then freed. After the deadline it becomes UNAVAILABLE instead. */
-bool flow__read_again(struct node *n, const struct flow_ownership *o, int64_t deadline, struct err **e);
+bool flow__read_again(struct node *n, const struct flow_ownership *o, int64_t deadline,
+                      struct err **e);
 
 #endif

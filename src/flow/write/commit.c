@@ -220,10 +220,10 @@ bool flow__page_holds(struct node *n, const struct snapshot *then, const struct 
 {
         const struct encryption *before = snapshot_encryption(then, b->bid);
         const struct encryption *after = snapshot_encryption(now, b->bid);
-        bool encrypts_alike = before == NULL || after == NULL
-                                      ? before == after
-                                      : before->kind == after->kind &&
-                                                strcmp(before->name, after->name) == 0;
+        bool encrypts_alike =
+                before == NULL || after == NULL
+                        ? before == after
+                        : before->kind == after->kind && strcmp(before->name, after->name) == 0;
         return encrypts_alike && !flow__is_watched(n, now, b);
 }
 
