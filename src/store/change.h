@@ -33,7 +33,7 @@ struct commit_op store__confirm_op(struct mp_set *set, const struct obj_key *key
 struct commit_op store__replace_op(struct mp_set *set, uint64_t bid, const struct revision *expect, const struct name_row *rows, size_t n);
 /* Whether the rows are valid, and their data is in memory or in single files on `home`. */
 bool store__rows_fit_page(const struct mountpath *home, const struct name_row *rows, size_t n);
-/* Notes whether the files of the rows must stay, after a commit that has ended with e. */
+/* Notes whether the files of the rows must stay, after a commit with the result e. */
 void store__rows_committed(const struct name_row *rows, size_t n, const struct err *e);
 /* After that operation: updates what the rows' data files say about themselves. */
 void store__describe_rows(struct mp_set *set, uint64_t bid, const struct name_row *rows, size_t n);

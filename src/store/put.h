@@ -7,7 +7,7 @@
 #include "store/chunk/writer.h"
 
 enum put_kind { PUT_OBJECT, PUT_PART, PUT_APPEND, PUT_ADOPTION };
-/* What a group (put_group.h) has made of a put. */
+/* The state of a put in a group (put_group.h). */
 enum put_grouped {
         PUT_NOT_GROUPED,
         PUT_GROUP_AWAITED, /* the data is in `borrowed` */

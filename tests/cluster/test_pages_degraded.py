@@ -36,7 +36,7 @@ def user(c: Cluster) -> Account:
 
 
 def new_bucket(user: Account, *settings: str) -> str:
-    """Its folder team/in/ has the objects. A second bucket, whose name ends in -out, is for their copies."""
+    """The bucket's folder team/in/ has the objects. A second bucket, whose name ends in -out, is for their copies."""
     admin, bucket = admin_of(user.cluster), f"bucket{next(numbers)}"
     for name in bucket, f"{bucket}-out":
         admin.orlop("bucket", "create", f"ais://{name}")

@@ -61,7 +61,7 @@ class Machines(Cluster):
         return [path.read_bytes() for path in member.dirs[0].glob("orlop/content/*/*") if not path.suffix]
 
     def lacks(self, member: Member, objects: dict[str, bytes]) -> list[str]:
-        """It reads the disk, so that no repair can hide a loss."""
+        """Reads the disk, so that no repair can hide a loss."""
         files = {data[:64]: data for data in self.files_of(member)}
         return [name for name, data in objects.items() if not files.get(data[:64], b"").startswith(data)]
 

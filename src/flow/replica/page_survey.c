@@ -12,7 +12,7 @@
 struct question {
         struct revision revision; /* at this node */
         struct buf body;
-        unsigned first, count; /* its calls */
+        unsigned first, count; /* the name's calls */
 };
 
 /* A change that keeps the old version builds on the holder's copy of it. Any other change discards the old data here, so

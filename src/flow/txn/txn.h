@@ -64,7 +64,7 @@ struct flow_page_change {
 };
 /* Whether changes of the bucket can be made in pages under this snapshot. */
 bool flow__txn_takes_pages(struct node *n, const struct snapshot *s, const struct bucket *b);
-/* Whether what the caller has decided under `then` holds under `now`, which has the same epoch and bucket properties. */
+/* Whether the decisions that the caller made under `then` hold under `now`, which has the same epoch and bucket properties. */
 typedef bool flow_page_holds_fn(struct node *n, const struct snapshot *then,
                                 const struct snapshot *now, const struct bucket *b);
 /* Runs up to STORE_PAGE_MAX whole transactions, but only if they can begin without waiting, with one commit on each disk

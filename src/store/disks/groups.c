@@ -18,7 +18,7 @@ struct group {
         atomic_uint refs;
         struct mutex lock;                              /* guards `data`, and what it points to */
         struct str data[CONTENT_GROUP_MAX];             /* the caller's; null after it has left */
-        struct content_draft drafts[CONTENT_GROUP_MAX]; /* the helper's, until it has ended */
+        struct content_draft drafts[CONTENT_GROUP_MAX]; /* the helper's, until it has returned */
         unsigned n;
         enum work work;
 };
