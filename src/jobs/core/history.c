@@ -8,6 +8,7 @@
 #include "jobs/core/counts.h"
 #include "jobs/core/disks.h"
 #include "jobs/core/docs.h"
+#include "jobs/core/shorten.h"
 #include "jobs/core/stopped.h"
 #include "os/date.h"
 
@@ -154,7 +155,7 @@ static struct err *remember(struct job *j, struct job_plan *plan, struct err *re
                         str_copy(d.err, sizeof(d.err),
                                  STR("the node was stopped: start the job again"));
                 else
-                        err_text(result, d.err, sizeof(d.err));
+                        job__shorten_error(d.err, sizeof(d.err), result);
                 memcpy(d.abort_err, d.err, sizeof(d.abort_err));
         }
         const struct job_counts counts = job__counts_of_snap(&s);

@@ -13,6 +13,7 @@
 #include "base/log_limit.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/shorten.h"
 #include "jobs/core/stopped.h"
 #include "jobs/core/supervisor.h"
 #include "os/clock.h"
@@ -155,7 +156,7 @@ static void job_end(struct job *j, struct err *e)
                 e = err_static(ERR_CANCELLED);
         }
         if (e)
-                err_text(e, text, sizeof(text));
+                job__shorten_error(text, sizeof(text), e);
         static struct log_limit failures;
         if (e && err_code(e) != ERR_CANCELLED && log_limit_admits(&failures, LOG_LIMIT_CHANGES, LOG_WARN, LOG_FOLDER))
                 log_warn("%s[%s]: %s", j->snap.kind->name, j->snap.id, text);

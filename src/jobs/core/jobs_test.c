@@ -61,6 +61,13 @@ static struct err *break_down(struct job *j, void *arg)
         return err_new(ERR_NO_SPACE, "disk is full");
 }
 
+static struct err *give_long_advice(struct job *j, void *arg)
+{
+        (void)j;
+        (void)arg;
+        return err_wrap(err_new(ERR_IO, "%0200d: run rm -r /a/b", 0), "object %0200d", 0);
+}
+
 static struct err *note(struct job *j, void *arg)
 {
         (void)arg;
@@ -146,6 +153,10 @@ static void test_failure(void **state)
         assert_true(s.aborted);
         assert_string_equal(s.err, "disk is full");
         assert_string_equal(s.abort_err, "disk is full");
+        start(f, "lru", give_long_advice, NULL, id);
+        s = ended(f, id);
+        assert_true(str_starts(str_of(s.err), STR("object 0")));
+        assert_non_null(strstr(s.abort_err, ": run rm -r /a/b"));
         start(f, "lru", note, NULL, id);
         s = ended(f, id);
         assert_false(s.aborted);

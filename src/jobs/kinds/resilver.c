@@ -12,6 +12,7 @@
 #include "jobs/core/exclusive.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/shorten.h"
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -41,7 +42,7 @@ static void note_failure(struct jobs *js, const struct err *e)
 
         store_usage(jobs__node(js)->store, &usage);
         LOCK_SCOPE(&r->lock);
-        err_text(e, r->error, sizeof(r->error));
+        job__shorten_error(r->error, sizeof(r->error), e);
         r->backoff.first_ns = RETRY_FIRST_NS;
         r->backoff.max_ns = RETRY_MAX_NS;
         r->not_before_ns = clock_mono_ns() + backoff_next(&r->backoff);

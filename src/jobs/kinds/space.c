@@ -13,6 +13,7 @@
 #include "jobs/core/launch.h"
 #include "jobs/kinds/empty_objects.h"
 #include "jobs/kinds/kinds.h"
+#include "os/clock.h"
 #include "store/erase.h"
 
 /* These are not AIStore's flags. */
