@@ -20,6 +20,10 @@ struct mirror {
         _Atomic unsigned waiters;
         struct mutex lock; /* RANK_STORE_CACHE: for those who wait */
         struct cond freed;
+        struct {
+                const struct mp_set *set;
+                uint64_t commits, hlc;
+        } noted; /* the store when its objects last changed, for unmirrored.c; `lock` guards it */
 };
 
 /* The row of a bucket, or null if it has one copy. */

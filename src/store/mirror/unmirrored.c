@@ -29,12 +29,26 @@ static struct entry entry_at(struct str row, size_t i)
         return x;
 }
 
+/* The clock advances also on an idle node. An earlier time is as good while no object has changed, and saves the writes. */
+static uint64_t time_of_count(struct store *s, const struct mp_set *set)
+{
+        struct mirror *m = s->mirror;
+        LOCK_SCOPE(&m->lock);
+        uint64_t commits = atomic_load(&s->stat_commits);
+        if (m->noted.set != set || m->noted.commits != commits) {
+                m->noted.set = set;
+                m->noted.commits = commits;
+                m->noted.hlc = store_clock_now(s);
+        }
+        return m->noted.hlc;
+}
+
 /* The buckets that can be counted now, by ID. While objects move between the disks, their number is not exact. */
 static void describe(struct store *s, const struct mp_set *set, struct buf *row)
 {
+        uint64_t hlc = time_of_count(s, set);
         for (unsigned i = 0; i < s->mirror->nrows && !set->mixed; i++) {
                 const struct mirror_row *m = &s->mirror->rows[i];
-                uint64_t hlc = store_clock_now(s);
                 struct store_held held;
                 if (m->want <= 1 || m->least <= set->nunopened || store__dropped(s, m->bid))
                         continue;
