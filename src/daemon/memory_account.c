@@ -51,6 +51,7 @@ static void list_wants(const struct memory_facts *f, struct want wants[static ME
         wants[MEMORY_CONFIRMED_VERSIONS] = (struct want){ all / 1024, small / 4, 256 * MIB };
         wants[MEMORY_DISK_CACHE_INDEX] =
                 (struct want){ all / 8, MIB, f->has_disk_cache ? ANY : MIB };
+        wants[MEMORY_FILE_GROUPS] = (struct want){ all / 64, 0, f->is_gateway ? 0 : 1024 * MIB };
         if (!f->is_gateway)
                 return;
         wants[MEMORY_CACHE].least = f->cache; /* caching is a gateway's purpose */

@@ -22,6 +22,7 @@ enum memory_user {
         MEMORY_UPLOAD_INDEX,
         MEMORY_CONFIRMED_VERSIONS,
         MEMORY_DISK_CACHE_INDEX,
+        MEMORY_FILE_GROUPS, /* of resilvers and mirror jobs */
         MEMORY_USERS
 };
 

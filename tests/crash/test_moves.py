@@ -180,3 +180,43 @@ def test_the_copies_of_a_finished_mirror_job_survive_a_power_cut(machine: Machin
     m.node.start()
     m.lose(m.paths[1])
     m.check()
+
+
+def mirror_files(m: Machine, fault: str) -> float:
+    """Returns the job's flushes for each object. Each disk gets one group, so no slow one can prevent another."""
+    m.sizes = dict(list(FILES.items())[:160])
+    m.fill(1)
+    m.node.stop()
+    m.node.env["ORLOP_FAULT"] = fault
+    m.node.start()
+    del m.node.env["ORLOP_FAULT"]
+    before = sum(disk.flushes() for disk in m.disks)
+    with m.node.wire() as w:
+        w.expect(w.action("POST", "/v1/buckets/b", "make-n-copies", 2))
+    until("the mirror job", lambda: m.has_finished("make-n-copies"), every=0.005)
+    return (sum(disk.flushes() for disk in m.disks) - before) / len(m.sizes)
+
+
+def check_mirrored_files(m: Machine) -> None:
+    m.cut_power([])
+    files = sorted(file.read_bytes() for path in m.paths for file in path.glob("orlop/content/*/*"))
+    expected = sorted(2 * [m.data_of(name) for name in m.sizes])
+    assert len(files) == len(expected) and all(map(bytes.startswith, files, expected))
+    m.node.start()
+    m.lose(m.paths[1])
+    m.check()
+
+
+@pytest.mark.parametrize("fs", ["ext4", "xfs"])
+def test_mirrored_files_share_their_syncs(machine: Machine) -> None:
+    """Single copies take at least two flushes each."""
+    flushes = mirror_files(machine, "")
+    print(f"{flushes:.2f} flushes for each object")
+    check_mirrored_files(machine)
+    assert flushes < 1
+
+
+def test_the_mirror_copies_of_a_failed_group_are_written_again(machine: Machine) -> None:
+    mirror_files(machine, "syncfs:1+:EIO")
+    assert "a group of files is written again" in machine.node.log()
+    check_mirrored_files(machine)

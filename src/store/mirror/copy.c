@@ -10,6 +10,7 @@
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/lost.h"
+#include "store/mirror/grouped.h"
 #include "store/mirror/mirror.h"
 #include "store/read_ahead.h"
 
@@ -111,7 +112,7 @@ struct err *mirror__copy(struct mountpath *from, struct mountpath *to, const str
         struct content *c;
         ASSERT(how.space);
         r.copy = copy;
-        if (!record_alive(&r))
+        if (!record_alive(&r) || mirror__take_grouped(how.grouped, to, source, &r.id))
                 return store__place(to, key, &r, STR_NONE, how);
         TRY(store__content_open(from, key, source, &c));
         uint64_t bytes = bytes_to_admit(c, &r, how);

@@ -93,7 +93,9 @@ static struct err *bring_home(struct mp_set *set, struct mountpath *home, const 
         if (!at)
                 return NULL;
         if (at != home)
-                return take_from_others(set, home, key, &r, (struct placing){ .lazy = how.lazy, .space = how.space });
+                return take_from_others(
+                        set, home, key, &r,
+                        (struct placing){ .lazy = how.lazy, .space = how.space, .grouped = how.grouped });
         if (!r.copy)
                 return NULL;
         TRY(look(home, key, &b, &r, &held));
@@ -383,9 +385,14 @@ struct err *mirror__arrange(struct mp_set *set, const struct obj_key *key, struc
 {
         ASSERT(space);
         ASSERT(!how.later || (how.locked && !how.versions && how.ret_has_rest));
+        ASSERT(!how.grouped || how.later);
         ASSERT(!how.versions || how.missing != COPIES_LEAVE_IF_AT_HOME);
         struct store *s = set->mp[0]->store;
-        struct arranging a = { how, { .lazy = how.later != NULL, .space = space, .later = how.later } };
+        struct arranging a = { how,
+                               { .lazy = how.later != NULL,
+                                 .space = space,
+                                 .later = how.later,
+                                 .grouped = how.grouped } };
         const struct obj_key name = { key->bid, object_name_of(key->name) };
         uint64_t digest = obj_key_digest(key);
         if (!how.locked)

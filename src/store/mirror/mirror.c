@@ -74,6 +74,7 @@ struct leader {
         bool decided;        /* a change has just been committed at home */
         struct reservation *space; /* for the files of the copies; null only if `decided` */
         struct placements *later;  /* as in struct placing */
+        struct grouped_key *grouped; /* the same */
 };
 
 static struct err *read_leader(struct leader *l)
@@ -140,7 +141,8 @@ static struct err *follow_one(const struct leader *l, struct mountpath *mp, bool
                                .fast = l->fast,
                                .lazy = l->lazy,
                                .space = l->space,
-                               .later = l->later };
+                               .later = l->later,
+                               .grouped = l->grouped };
         if (record_alive(&r) && present && l->same_content && stamp_cmp(old.stamp, l->before) == 0) {
                 record_take_content(&r, &old); /* it may be cut otherwise */
                 return store__place(mp, l->key, &r, STR_NONE, how);
@@ -202,7 +204,8 @@ static struct err *follow(struct mp_set *set, const struct obj_key *key, struct 
                             .spare_rest = true,
                             .decided = decided,
                             .space = how.space,
-                            .later = how.later };
+                            .later = how.later,
+                            .grouped = how.grouped };
         struct err *e = read_leader(&l);
         if (!e)
                 e = follow_all(&l, set, number, NULL, 0);

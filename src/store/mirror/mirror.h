@@ -96,14 +96,16 @@ enum missing_copies {
         COPIES_LEAVE_IF_AT_HOME,  /* before a change of role: they are made only if the newest record has to move */
 };
 struct placements;
+struct grouped_key;
 struct arrangement {
         enum missing_copies missing;
         bool versions; /* all versions of the key's name */
         bool locked;   /* the caller holds the key's lock */
-        /* May be null. The new records are not synced, small ones wait here, and no copy is removed. The caller keeps the lock
+        /* May be null. The new records are not synced, most wait here, and no copy is removed. The caller keeps the lock
          * until it has placed them. If *ret_has_rest is set, it then syncs the key's places and calls mirror__forget_rest(). */
         struct placements *later;
         bool *ret_has_rest;
+        struct grouped_key *grouped; /* the key's files that are copied already; may be null */
 };
 /* Puts a key in order: see mend.c. Every new file is admitted through `space`, which must not be null. NO_SPACE.
  * CORRUPT: no intact data is left. */

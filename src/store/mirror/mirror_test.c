@@ -1,9 +1,13 @@
 /* Objects with copies on different mountpaths: every change reaches all of them; any one disk may be lost, and any byte of
  * one copy be flipped, and nothing is missing, old or back from the dead. */
+#include "os/fault.h"
+#include "os/memory_shares.h"
 #include "store/commit/commit.h"
+#include "store/content/group.h"
 #include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/fsck/fsck.h"
+#include "store/mirror/grouped.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
 #include "store/put.h"
@@ -709,6 +713,120 @@ static void test_pages_of_copies(void **state)
         test_store_end(&t);
 }
 
+/* The write's own copy is lost, so that the arrangement needs a file. */
+static void test_a_grouped_file_serves_only_its_own_data(void **state)
+{
+        (void)state;
+        AUTO_BUF struct buf b = BUF_INIT, text = BUF_INIT;
+        AUTO_ARENA struct arena a;
+        struct grouped_key k = { .key = test_key("a"), .space.purpose = SPACE_FOR_REPAIR };
+        struct placements later = {};
+        struct test_store t;
+        struct record r;
+        bool has_rest;
+        arena_init(&a, 1024, 0);
+        arena_init(&later.arena, 1024, 0);
+        begin(&t, 2, 1);
+        assert_ok(test_put(t.s, "a", fill(&b, 'o', 50000)));
+        assert_ok(store_bucket_copies(t.s, BID, 2));
+        struct mountpath *home = place(t.s, "a", 0), *second = place(t.s, "a", 1);
+        struct mp_set *set = store__set_enter(t.s);
+        bool takes_groups = content_takes_groups(second->contents);
+        mirror__group_keys(set, home, &k, 1, &a);
+        store__set_leave(set);
+        assert_true(k.is_complete == takes_groups);
+        assert_ok(test_put(t.s, "a", fill(&b, 'n', 50000)));
+        assert_ok(store__record_here(second, &k.key, &text, &r));
+        assert_ok(mirror__forget(second, &k.key, r.stamp, false));
+
+        set = store__set_enter(t.s);
+        assert_ok(mirror__arrange(set, &k.key, &k.space,
+                                  (struct arrangement){ .locked = true,
+                                                        .later = &later,
+                                                        .ret_has_rest = &has_rest,
+                                                        .grouped = &k }));
+        assert_ok(store__place_waiting(&later));
+        mirror__end_grouped(&k);
+        store__set_leave(set);
+        assert_false(content_in_flight(second->contents, k.copies->id));
+        assert_int_equal(atomic_load(&second->promised), 0);
+        lose(&t, home);
+        assert_content(t.s, "a", buf_str(&b));
+        test_store_end(&t);
+}
+
+#define FILES 40u
+
+static void put_files(struct store *s)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        for (unsigned i = 0; i < FILES; i++) {
+                char name[16];
+                snprintf(name, sizeof name, "f%02u", i);
+                assert_ok(test_put(s, name, fill(&b, (char)i, 40000)));
+        }
+}
+
+static void assert_files(struct store *s, unsigned copies)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        for (unsigned i = 0; i < FILES; i++) {
+                char name[16];
+                snprintf(name, sizeof name, "f%02u", i);
+                assert_int_equal(test_holders(s, name), copies);
+                assert_content(s, name, fill(&b, (char)i, 40000));
+        }
+        for (unsigned i = 0; i < s->nmp; i++)
+                assert_int_equal(atomic_load(&s->mp[i]->promised), 0);
+}
+
+/* Both old disks have each key, and their walks meet it at about the same time. */
+static void test_a_new_disk_gets_each_file_once(void **state)
+{
+        (void)state;
+        struct test_store t;
+        char spec[32];
+        unsigned needed = 0;
+        begin(&t, 2, 2);
+        put_files(t.s);
+        assert_ok(store_mountpath_attach(t.s, t.path[2], ""));
+        for (unsigned i = 0; i < FILES; i++) {
+                snprintf(spec, sizeof spec, "f%02u", i);
+                needed += place(t.s, spec, 2) != t.s->mp[2];
+        }
+        snprintf(spec, sizeof spec, "link:%u:EIO", needed + 1);
+        assert_ok(fault_set(str_of(spec)));
+        assert_ok(store_resilver(t.s, NULL, NULL));
+        assert_ok(fault_set(STR("")));
+        assert_false(fault_was());
+        assert_files(t.s, 2);
+        test_store_end(&t);
+}
+
+/* Only eight files or more get a syncfs. The last share is the default. */
+static void test_little_memory_makes_small_groups(void **state)
+{
+        (void)state;
+        static const uint64_t shares[] = { 0, 600 << 10, 64 << 20 };
+        for (unsigned i = 0; i < ARRAY_LEN(shares); i++) {
+                struct memory_shares m = *memory_shares();
+                struct test_store t;
+                for (unsigned user = 0; user < MEMORY_USERS; user++)
+                        m.bytes[user] = user == MEMORY_FILE_GROUPS ? shares[i] : memory_share(user);
+                memory_shares_set(&m);
+                begin(&t, 2, 1);
+                put_files(t.s);
+                bool takes_groups = content_takes_groups(t.s->mp[0]->contents);
+                assert_ok(fault_set(STR("syncfs:1:EIO")));
+                assert_ok(store_bucket_copies(t.s, BID, 2));
+                assert_ok(store_mirror(t.s, BID, NULL, NULL));
+                assert_ok(fault_set(STR("")));
+                assert_true(fault_was() == (takes_groups && i == 2));
+                assert_files(t.s, 2);
+                test_store_end(&t);
+        }
+}
+
 struct meanwhile {
         struct store *store;
         bool done;
@@ -841,6 +959,9 @@ int main(void)
                 cmocka_unit_test(test_made_anew),
                 cmocka_unit_test(test_nothing_is_forgotten_before_a_sync),
                 cmocka_unit_test(test_pages_of_copies),
+                cmocka_unit_test(test_a_grouped_file_serves_only_its_own_data),
+                cmocka_unit_test(test_a_new_disk_gets_each_file_once),
+                cmocka_unit_test(test_little_memory_makes_small_groups),
                 cmocka_unit_test(test_a_requested_resilver_removes_old_copies),
                 cmocka_unit_test(test_changes_during_a_resilver_leave_no_old_copy),
                 cmocka_unit_test(test_lost_before),

@@ -6,12 +6,13 @@
 #include "store/commit/commit.h"
 #include "store/chunk/relink.h"
 #include "store/chunk/sharing.h"
+#include "store/content/group.h"
 #include "store/describe.h"
 #include "store/disks/calls.h"
-#include "store/disks/groups.h"
 #include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/find.h"
+#include "store/mirror/grouped.h"
 #include "store/mirror/move.h"
 #include "store/mirror/rescue.h"
 
@@ -123,7 +124,7 @@ static void commit_together(struct commit_op *ops, unsigned n)
         (void)store__page_wait(&page, 0);
 }
 
-/* Copies a change that places a small record. False: the caller commits the change itself. */
+/* Copies a change that places a record without chunks. False: the caller commits the change itself. */
 static bool place_later(struct placements *p, const struct commit_op *op)
 {
         if (!p->ops)
@@ -138,7 +139,7 @@ static bool place_later(struct placements *p, const struct commit_op *op)
         copy->record = r;
         copy->key.name = str_arena(&p->arena, op->key.name);
         copy->small = str_arena(&p->arena, op->small);
-        bool copied = r->custom.n == op->record->custom.n && copy->key.name.p && copy->small.p;
+        bool copied = r->custom.n == op->record->custom.n && copy->key.name.p && copy->small.n == op->small.n;
         p->n += copied;
         return copied;
 }
@@ -147,8 +148,10 @@ struct err *store__place_waiting(struct placements *p)
 {
         struct err *e = NULL;
         commit_together(p->ops, p->n);
-        for (unsigned i = 0; i < p->n; i++)
-                e = err_first(e, p->ops[i].err);
+        for (const struct commit_op *op = p->ops; op != NULL && op < p->ops + p->n; op++) {
+                settle(op->disk, op->record, op->err, op->result.noop);
+                e = err_first(e, op->err);
+        }
         arena_fini(&p->arena);
         return e;
 }
@@ -162,7 +165,8 @@ struct err *store__place(struct mountpath *to, const struct obj_key *key, const 
         if (how.older)
                 op.to = *how.older;
         op.disk = to;
-        if (how.later && small.n > 0 && !how.older && place_later(how.later, &op))
+        if (how.later && (small.n > 0 || r->where == RECORD_FILE) && !how.older &&
+            place_later(how.later, &op))
                 return NULL;
         struct err *e = store__commit(to, &op);
         settle(to, r, e, op.result.noop);
@@ -213,44 +217,24 @@ static void move_fini(struct move *m)
         buf_fini(&m->small);
 }
 
-static struct err *read_for_group(struct move *m)
-{
-        struct content_file *f;
-        size_t size = (size_t)m->record.size;
-        char *data = buf_reserve(&m->small, size);
-        if (!data)
-                return err_static(ERR_NO_MEMORY);
-        TRY(content_file_open(m->from->contents, m->record.id, size, &f));
-        struct err *e = content_file_read(f, 0, data, size);
-        content_file_close(f);
-        m->small.n = size;
-        m->is_grouped = true;
-        return e;
-}
-
 /* A move whose file cannot be copied gets its error here. */
 static void write_groups(struct move *moves, unsigned n)
 {
-        struct grouped_file files[CONTENT_GROUP_MAX] = {};
+        struct file_copy copies[CONTENT_GROUP_MAX], *next = copies;
         ASSERT(n <= CONTENT_GROUP_MAX);
-        for (unsigned i = 0; i < n; i++) {
-                struct move *m = &moves[i];
+        for (struct move *m = moves; m < moves + n; m++)
+                if (m->is_grouped)
+                        *next++ = (struct file_copy){ m->from, m->to, &m->key, .record = &m->record };
+        mirror__copy_grouped(copies, (unsigned)(next - copies));
+        next = copies;
+        for (struct move *m = moves; m < moves + n; m++) {
                 if (!m->is_grouped)
                         continue;
-                files[i].data = buf_str(&m->small);
-                record_self_encode(&m->key, &m->record, &files[i].self);
-                files[i].mp = files[i].self.bad ? NULL : m->to;
-        }
-        disk_write_groups(files, n, false);
-        for (unsigned i = 0; i < n; i++) {
-                struct move *m = &moves[i];
-                if (!m->is_grouped)
-                        continue;
-                buf_fini(&m->small);
-                if (files[i].is_stored)
-                        m->record.id = files[i].id;
+                if (next->is_stored)
+                        m->record.id = next->id;
                 else
                         m->err = copy_files(m->from, m->to, &m->key, &m->record, false, &m->chunks);
+                next++;
         }
 }
 
@@ -263,9 +247,10 @@ static struct err *prepare(struct move *m)
         bool spread = record_is_spread(r);
         if (spread || record_is_shared(m->from, &m->key, r))
                 return link_files(m->from, m->to, &m->key, r, spread || chunk_links_anywhere(m->from->store, &m->key, r->size), &m->chunks);
-        if (m->may_group && r->where == RECORD_FILE && r->size > 0 &&
-            r->size <= CONTENT_GROUPED_BYTES_MAX && content_takes_groups(m->to->contents))
-                return read_for_group(m);
+        m->is_grouped =
+                m->may_group && mirror__has_small_file(r) && content_takes_groups(m->to->contents);
+        if (m->is_grouped)
+                return NULL;
         return copy_files(m->from, m->to, &m->key, r, false, &m->chunks);
 }
 

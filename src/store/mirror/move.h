@@ -5,6 +5,7 @@
 #include "store/engine.h"
 
 struct commit_op;
+struct grouped_key;
 /* Copies what `from` holds of this key to `to` (contents, then record with its stamp, durable) and then forgets it at
  * `from`. A newer record at `to` wins: then only the old copy is forgotten. NOT_FOUND: nothing lies there.
  * Caller is in the set. */
@@ -18,14 +19,14 @@ struct move {
         struct obj_cond same;
         struct buf text, chunks, small;
         bool may_group;  /* the caller holds no key's lock during store__move_all() */
-        bool is_grouped; /* the file is not copied yet: `small` has the data */
+        bool is_grouped; /* store__move_all() copies the file */
 };
-/* Reads the record, and copies its files or reads them for a group. After a success, store__move_all() must follow. */
+/* Reads the record, and copies its files unless a group will. After a success, store__move_all() must follow. */
 MUST_CHECK struct err *store__move_prepare(struct move *m);
 /* Commits the records at their new places, and only then forgets the old ones. `ops` is scratch memory for n changes.
  * Of each move, only `err` and the record's numbers are valid afterwards. */
 void store__move_all(struct move *moves, struct commit_op *ops, unsigned n);
-/* Small records that wait to be placed together. */
+/* Records that wait to be placed together. */
 struct placements {
         struct arena arena; /* has the changes, and what they point to */
         struct commit_op *ops;
@@ -39,7 +40,8 @@ struct placing {
         bool lazy;                   /* files are synced, and the record is not */
         const struct obj_key *older; /* commit_op.to; null: none */
         struct reservation *space;   /* admits the copied files; only mirror__copy() needs it */
-        struct placements *later;    /* a small record may wait there; may be null */
+        struct placements *later;    /* a record without chunks may wait there; may be null */
+        struct grouped_key *grouped; /* has files that are copied already; may be null */
 };
 /* Has `to` hold this record, whose files, if any, lie there; they are removed if it does not come to that. */
 MUST_CHECK struct err *store__place(struct mountpath *to, const struct obj_key *key, const struct record *r,

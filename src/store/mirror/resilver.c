@@ -3,7 +3,7 @@
  *
  * Each mountpath's records are walked in order, by a thread of its own. A key that belongs elsewhere is moved (move.c),
  * and a mirrored key is arranged (mend.c). The keys of a page share their syncs: first all new records are synced, and
- * then the old ones are forgotten.
+ * then the old ones are forgotten. Files of up to 1 MiB are copied as groups when their page ends (grouped.h).
  * Requests go on meanwhile: a write that comes between wins by its stamp. The walk stands in the set for one page at a
  * time. Only a pass during which the set did not change proves that everything lies right; then the mixed mark goes.
  * Tombstones go when no absent mountpath can bring an old copy back, at the end of such a pass.
@@ -12,16 +12,19 @@
  *
  * An object that can not be read stays where it is, is said to the log and counted; all others are moved. The pass ends
  * with CORRUPT then, and the set stays mixed: the object goes on to answer with an error, not with "not found". */
+#include "base/list.h"
 #include "os/crew.h"
 #include "os/fault.h"
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
+#include "store/content/group.h"
 #include "store/disks/reads.h"
 #include "store/disks/reservation.h"
 #include "store/engine.h"
 #include "store/mirror/resilver.h"
 
 #include "store/disks/mountpath.h"
+#include "store/mirror/grouped.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
 #include "store/mirror/rescue.h"
@@ -32,8 +35,7 @@
 /* A write of a key waits while its lock is held, and each of these keys can take a read from the disk. */
 #define LOCKED_MAX 32u
 #define PAGE_BYTES ((uint64_t)1 << 20) /* of data; a change of the set waits for the page */
-#define GROUPED_BYTES                                                                              \
-        ((uint64_t)8 << 20) /* the same for files that wait in memory, and share their syncs */
+#define GROUPED_BYTES ((uint64_t)8 << 20) /* the same for files that share their syncs */
 
 /* The walks of all mountpaths. */
 struct walk {
@@ -56,6 +58,7 @@ struct threads {
         bool stopped;
         struct err *err;   /* the first */
         struct mutex keys[KEY_LOCKS];
+        struct list waiting[KEY_LOCKS]; /* of struct waiting_key; guarded by keys[] */
 };
 
 /* A key whose work ends with its page. */
@@ -63,6 +66,7 @@ struct pending {
         struct str k;
         struct obj_key key;
         struct stamp stamp; /* as the walk has read it */
+        struct reservation space; /* of a move whose file waits for a group */
 };
 
 /* A key of the page that has copies. */
@@ -72,6 +76,14 @@ struct mirrored_key {
         bool counts;
         struct err *err; /* the outcome */
         bool has_rest;   /* mountpaths other than its places have the key too */
+        struct grouped_key *grouped; /* may be null */
+};
+
+/* A mirrored key whose files wait for the page's group. */
+struct waiting_key {
+        struct mirrored_key mirrored;
+        struct str k;
+        struct list link; /* keeps the other walks from copying the same files */
 };
 
 /* The work that one thread has begun on the mountpath that it walks. */
@@ -80,11 +92,13 @@ struct page {
         struct mountpath *mp;
         struct mp_set *set; /* null while nothing is pending */
         struct arena arena;
-        unsigned keys, nmoves, nmirrored, narranged;
+        unsigned keys, nmoves, nmirrored, narranged, nwaiting;
         uint64_t bytes, grouped_bytes;
         struct pending moved[PAGE_KEYS];
         struct move moves[PAGE_KEYS];
         struct mirrored_key mirrored[PAGE_KEYS]; /* the first `narranged` have their copies */
+        struct waiting_key waiting[PAGE_KEYS];
+        struct grouped_key grouped[PAGE_KEYS]; /* of those */
         bool unsynced[STORE_MOUNTPATHS_MAX]; /* by index: it may have lazy copies */
         struct commit_op ops[STORE_MOUNTPATHS_MAX];
 };
@@ -153,6 +167,23 @@ static struct err *forget(struct mountpath *mp, const struct obj_key *key, enum 
         return e;
 }
 
+static unsigned lock_of(struct str k)
+{
+        return (unsigned)(hash_xxh3(k.p, k.n) % KEY_LOCKS);
+}
+
+/* The key in the page of another walk, which is about to put it in order; or null. The result is valid while the caller
+ * holds the walks' lock of the key. */
+static const struct waiting_key *find_waiting(const struct walk *w, struct str k)
+{
+        if (w->threads == NULL)
+                return NULL;
+        LIST_FOREACH (at, &w->threads->waiting[lock_of(k)])
+                if (str_eq(LIST_ENTRY(at, struct waiting_key, link)->k, k))
+                        return LIST_ENTRY(at, struct waiting_key, link);
+        return NULL;
+}
+
 /* ---- pages ---- */
 
 /* Takes the outcome of a move. */
@@ -182,8 +213,10 @@ static struct err *end_moves(struct page *p)
         struct err *e = NULL;
         if (p->nmoves > 0)
                 store__move_all(p->moves, p->ops, p->nmoves);
-        for (unsigned i = 0; i < p->nmoves; i++)
+        for (unsigned i = 0; i < p->nmoves; i++) {
+                reservation_end(&p->moved[i].space);
                 e = err_first(e, end_move(p, &p->moved[i], &p->moves[i], p->moves[i].err));
+        }
         return e;
 }
 
@@ -224,8 +257,12 @@ static struct err *arrange_lazily(struct mp_set *set, struct mirrored_key *keys,
                 for (locked = 1; locked < MIN(n, LOCKED_MAX) && mirror__trylock(s, obj_key_digest(&keys[locked].key));)
                         locked++;
                 for (struct mirrored_key *x = keys; x < keys + locked; x++)
-                        x->err = mirror__arrange(set, &x->key, space,
-                                                 (struct arrangement){ .locked = true, .later = &later, .ret_has_rest = &x->has_rest });
+                        x->err = mirror__arrange(set, &x->key,
+                                                 x->grouped != NULL ? &x->grouped->space : space,
+                                                 (struct arrangement){ .locked = true,
+                                                                       .later = &later,
+                                                                       .ret_has_rest = &x->has_rest,
+                                                                       .grouped = x->grouped });
                 struct err *e = store__place_waiting(&later);
                 for (unsigned i = 0; i < locked; i++)
                         mirror__unlock(s, obj_key_digest(&keys[i].key));
@@ -252,10 +289,44 @@ static struct err *add_copies(struct page *p, struct reservation *space)
         return e;
 }
 
+/* A key whose files must still be copied is arranged alone, so that no other key stays locked during its syncs. */
+static struct err *add_grouped_copies(struct page *p, struct reservation *space)
+{
+        if (p->nwaiting == 0)
+                return NULL;
+        mirror__group_keys(p->set, p->mp, p->grouped, p->nwaiting, &p->arena);
+        FAULT_POINT("store.mirror.grouped");
+        for (unsigned i = 0; i < p->nwaiting; i++)
+                if (p->grouped[i].is_complete)
+                        p->mirrored[p->nmirrored++] = p->waiting[i].mirrored;
+        TRY(add_copies(p, space));
+        for (unsigned i = 0; i < p->nwaiting; i++)
+                if (!p->grouped[i].is_complete) {
+                        p->mirrored[p->nmirrored++] = p->waiting[i].mirrored;
+                        TRY(add_copies(p, space));
+                }
+        return NULL;
+}
+
+static void end_waiting(struct page *p)
+{
+        for (struct waiting_key *x = p->waiting; x < p->waiting + p->nwaiting; x++) {
+                mirror__end_grouped(x->mirrored.grouped);
+                if (p->walk->threads == NULL)
+                        continue;
+                LOCK_SCOPE(&p->walk->threads->keys[lock_of(x->k)]);
+                list_remove(&x->link);
+        }
+        p->nwaiting = 0;
+}
+
 static struct err *end_copies(struct page *p)
 {
-        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_REPLACEMENT }; /* only small records have waited */
+        AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_REPLACEMENT }; /* for small records */
         struct err *e = add_copies(p, &space);
+        if (!e)
+                e = add_grouped_copies(p, &space);
+        end_waiting(p);
         TRY(err_first(e, sync_disks(p)));
         for (const struct mirrored_key *x = p->mirrored; x < p->mirrored + p->nmirrored; x++)
                 if (x->has_rest)
@@ -298,8 +369,16 @@ static struct err *page_add(struct page *p, struct str k, const struct record *r
 
 /* ---- one record ---- */
 
+static struct reservation take_over(struct reservation *space)
+{
+        struct reservation taken = *space;
+        *space = (struct reservation){ .purpose = taken.purpose };
+        return taken;
+}
+
 /* Begins to bring a record to the mountpath that it belongs to. */
-static struct err *move_one(struct page *p, struct mountpath *chosen, struct str k, const struct record *r)
+static struct err *move_one(struct page *p, struct mountpath *chosen, struct str k,
+                            const struct record *r, struct reservation *space)
 {
         struct pending *x = &p->moved[p->nmoves];
         struct move *m = &p->moves[p->nmoves];
@@ -310,9 +389,25 @@ static struct err *move_one(struct page *p, struct mountpath *chosen, struct str
                 e = store__move_prepare(m);
         if (e)
                 return end_move(p, x, m, e);
-        p->grouped_bytes += m->is_grouped ? r->size : 0;
+        if (m->is_grouped) {
+                p->grouped_bytes += r->size;
+                x->space = take_over(space);
+        }
         p->nmoves++;
         return NULL;
+}
+
+static void wait_for_group(struct page *p, struct str k, struct mirrored_key mirrored,
+                           struct reservation *space)
+{
+        struct threads *t = p->walk->threads;
+        struct waiting_key *x = &p->waiting[p->nwaiting];
+        mirrored.grouped = &p->grouped[p->nwaiting++];
+        *mirrored.grouped = (struct grouped_key){ .key = mirrored.key, .space = take_over(space) };
+        *x = (struct waiting_key){ .mirrored = mirrored, .k = k };
+        if (t != NULL)
+                list_append(&t->waiting[lock_of(k)], &x->link);
+        p->grouped_bytes += mirrored.size;
 }
 
 /* Begins to put a key with copies in order. That is the work of the walk of its home, unless the
@@ -335,10 +430,17 @@ static struct err *arrange_one(struct page *p, struct mountpath *chosen, struct 
         if (!counts && !is_surplus)
                 return NULL;
         TRY(page_add(p, k, r, &x));
-        for (unsigned i = 0; i < n; i++)
+        bool is_grouped = r->layout == 0 && mirror__has_small_file(r);
+        for (unsigned i = 0; i < n; i++) {
                 p->unsynced[at[i]->index] = true;
-        p->mirrored[p->nmirrored++] =
-                (struct mirrored_key){ .key = x.key, .size = r->size, .counts = counts };
+                is_grouped &= at[i] == p->mp || content_takes_groups(at[i]->contents);
+        }
+        const struct mirrored_key mirrored = { .key = x.key, .size = r->size, .counts = counts };
+        if (is_grouped) {
+                wait_for_group(p, x.k, mirrored, space);
+                return NULL;
+        }
+        p->mirrored[p->nmirrored++] = mirrored;
         /* Files are copied while the caller has their space. A key must get to its home before another walk meets it. */
         return r->where == RECORD_SMALL && is_at_home ? NULL : add_copies(p, space);
 }
@@ -397,6 +499,14 @@ static struct err *visit(struct page *p, struct str k, struct str v)
         if (atomic_load(&mp->closing)) /* its objects may count as lost by now, and must not reappear */
                 return err_new(ERR_BUSY, "mountpath %s is being detached or disabled", mp->path);
         struct mountpath *chosen = store__set_choose(set, obj_key_digest(&key));
+        const struct waiting_key *taken = find_waiting(w, k);
+        if (taken != NULL) {
+                if (mp == chosen && !taken->mirrored.counts) {
+                        w->objects++;
+                        w->bytes += r.size;
+                }
+                return NULL;
+        }
         bool mirrored = r.copy || mirror__number(set, key.bid).most > 1;
         AUTO_RESERVATION struct reservation space = { .purpose = SPACE_FOR_CLIENT };
         struct err *e =
@@ -410,7 +520,7 @@ static struct err *visit(struct page *p, struct str k, struct str v)
         if (space.disk == NULL) /* each new copy takes the place of an old one on its file system */
                 space.purpose = SPACE_FOR_REPLACEMENT;
         if (chosen != mp && !mirrored)
-                return move_one(p, chosen, k, &r);
+                return move_one(p, chosen, k, &r, &space);
         if (r.tombstone && !r.moved && w->drop_tombstones && !set->mixed && !set->tombstones &&
             !atomic_load(&w->store->tombstones) && !store__is_replicated(w->store, key.bid)) /* no one left meanwhile, nor may other nodes have a copy */
                 return forget(mp, &key, COMMIT_PURGE, r.stamp);
@@ -422,7 +532,7 @@ static struct err *visit_alone(struct page *p, struct str k, struct str v)
 {
         if (!p->walk->threads)
                 return visit(p, k, v);
-        LOCK_SCOPE(&p->walk->threads->keys[hash_xxh3(k.p, k.n) % KEY_LOCKS]);
+        LOCK_SCOPE(&p->walk->threads->keys[lock_of(k)]);
         return visit(p, k, v);
 }
 
@@ -498,8 +608,10 @@ static struct err *walk_all(struct walk *w, const struct mp_set *set)
 {
         struct threads t = { .set = set };
         mutex_init(&t.lock, "resilver", RANK_ANY);
-        for (unsigned i = 0; i < KEY_LOCKS; i++)
+        for (unsigned i = 0; i < KEY_LOCKS; i++) {
                 mutex_init(&t.keys[i], "resilver.key", RANK_ANY);
+                list_init(&t.waiting[i]);
+        }
         w->threads = &t;
         crew_run("resilver", MAX(set->nall, 1u), walk_some, w);
         w->threads = NULL;
