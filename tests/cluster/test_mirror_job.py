@@ -56,10 +56,16 @@ def test_changes_overtake_a_group_and_the_idle_node_writes_nothing(cluster: Clus
         assert {name: w.get("late", name)[2] for name in w.names("late")} == objects
         assert "label=new" in str(w.head("late", "relabelled-0")[1])
 
-    def commits_nothing() -> bool:
-        """The mirror's task counts the objects in each round."""
-        before = pages.metric(cluster.members, "store_commit_batches_total")
-        cluster.idle()
-        return pages.metric(cluster.members, "store_commit_batches_total") == before
+    def commits() -> list[int]:
+        return [pages.metric([member], "store_commit_batches_total") for member in cluster.members]
 
-    until("a round of the tasks without a write", commits_nothing)
+    def only_the_owner_commits() -> bool:
+        """A write advances the clocks of all nodes. The mirror's task counts the objects in each round."""
+        before = commits()
+        with admin.wire() as w:
+            w.expect(w.put("single", "o", b"x"))
+        cluster.idle().idle()
+        return sum(a != b for a, b in zip(before, commits(), strict=True)) == 1
+
+    admin.orlop("bucket", "create", "ais://single", "--props=redundancy=1")
+    until("a round in which the idle nodes write nothing", only_the_owner_commits)
