@@ -19,6 +19,7 @@
 #define PER_CALL_NS                                                                                \
         (30 * NS_PER_MS) /* added to the timeout: the peer may need a seek for each call */
 #define DEFAULT_WAIT_NS (30 * NS_PER_SEC)
+#define COPIED_MAX ((size_t)16 << 10) /* longer data is not copied into its bundle */
 
 struct bulk {
         struct rpc_client *client;
@@ -37,6 +38,7 @@ struct bulk {
 /* One operation's part of a round, on its stack. */
 struct share {
         struct rpc_fan *calls;
+        const struct rpc_bulk_insert *inserts; /* may be null */
         size_t n;
         int64_t wait_ns;
         void *item; /* of rpc_bulk_join(), which has no calls */
@@ -56,8 +58,14 @@ struct round {
 struct bundle {
         struct buf body;
         int64_t wait_ns;
-        unsigned n;
+        unsigned n, ninserts;
         struct rpc_fan *calls[RPC_BULK_MAX];
+        struct rpc_bulk_insert inserts[RPC_BULK_MAX]; /* into `body`, in order */
+        size_t inserted;                              /* bytes of all */
+        struct cursor {
+                size_t at, in_insert;
+                unsigned insert;
+        } sent;
 };
 
 static _Thread_local struct bulk *current;
@@ -70,8 +78,54 @@ static bool is_same_peer(const struct rpc_peer *a, const struct rpc_peer *b)
         return a->port == b->port && strcmp(a->id, b->id) == 0 && strcmp(a->host, b->host) == 0;
 }
 
-static struct err *add_call(struct buf *bundles, struct rpc_fan *call, int64_t wait_ns)
+static void add_body(struct bundle *to, struct str body, struct rpc_bulk_insert insert)
 {
+        if (insert.data.n == 0) { /* a large body is an insert into an empty one */
+                insert = (struct rpc_bulk_insert){ .data = body };
+                body = STR("");
+        }
+        buf_add_varint(&to->body, body.n + insert.data.n);
+        buf_add(&to->body, body.p, insert.at);
+        if (insert.data.n > COPIED_MAX) {
+                to->inserts[to->ninserts++] = (struct rpc_bulk_insert){ to->body.n, insert.data };
+                to->inserted += insert.data.n;
+        } else {
+                buf_adds(&to->body, insert.data);
+        }
+        buf_adds(&to->body, str_skip(body, insert.at));
+}
+
+static struct err *read_bundle(void *bundle, void *p, size_t n, size_t *ret_n)
+{
+        struct bundle *b = bundle;
+        struct cursor *c = &b->sent;
+        for (*ret_n = 0; *ret_n < n && (c->at < b->body.n || c->insert < b->ninserts);) {
+                const struct rpc_bulk_insert *next =
+                        c->insert < b->ninserts ? &b->inserts[c->insert] : NULL;
+                bool is_inside = next != NULL && next->at == c->at;
+                struct str rest =
+                        is_inside ? str_skip(next->data, c->in_insert)
+                                  : (struct str){ b->body.p + c->at,
+                                                  (next != NULL ? next->at : b->body.n) - c->at };
+                size_t taken = MIN(rest.n, n - *ret_n);
+                memcpy((char *)p + *ret_n, rest.p, taken);
+                *ret_n += taken;
+                *(is_inside ? &c->in_insert : &c->at) += taken;
+                if (is_inside && taken == rest.n)
+                        *c = (struct cursor){ .at = c->at, .insert = c->insert + 1 };
+        }
+        return NULL;
+}
+
+static struct err *rewind_bundle(void *bundle)
+{
+        ((struct bundle *)bundle)->sent = (struct cursor){};
+        return NULL;
+}
+
+static struct err *add_call(struct buf *bundles, const struct share *s, size_t i)
+{
+        struct rpc_fan *call = &s->calls[i];
         size_t at = 0;
         while (at < bundles->n &&
                !is_same_peer(&((struct bundle *)(void *)(bundles->p + at))->calls[0]->peer,
@@ -85,8 +139,10 @@ static struct err *add_call(struct buf *bundles, struct rpc_fan *call, int64_t w
         (void)str_cut(&query, '?');
         ASSERT(to->n < RPC_BULK_MAX);
         to->calls[to->n++] = call;
-        to->wait_ns = MAX(to->wait_ns, wait_ns);
-        rpc_bulk_add(&to->body, query, call->rq.body);
+        to->wait_ns = MAX(to->wait_ns, s->wait_ns);
+        buf_add_lstr(&to->body, query);
+        add_body(to, call->rq.body,
+                 s->inserts != NULL ? s->inserts[i] : (struct rpc_bulk_insert){});
         return buf_err(&to->body);
 }
 
@@ -121,8 +177,8 @@ static struct err *send_bundles(struct rpc_client *c, const struct round *r, str
         AUTO_BUF struct buf target = BUF_INIT;
         for (unsigned i = 0; i < r->n; i++)
                 for (size_t k = 0; k < r->shares[i]->n; k++)
-                        TRY(add_call(bundles, &r->shares[i]->calls[k], r->shares[i]->wait_ns));
-        const struct bundle *to = (void *)bundles->p;
+                        TRY(add_call(bundles, r->shares[i], k));
+        struct bundle *to = (void *)bundles->p;
         size_t peers = bundles->n / sizeof(*to);
         ASSERT(peers > 0);
         AUTO_FREE struct rpc_fan *shared = calloc(peers, sizeof(*shared));
@@ -130,7 +186,8 @@ static struct err *send_bundles(struct rpc_client *c, const struct round *r, str
         if (shared == NULL || target.bad)
                 return err_static(ERR_NO_MEMORY);
         for (size_t i = 0; i < peers; i++) {
-                size_t work = MIN(MAX(to[i].body.n / RPC_BULK_ITEM_MAX, to[i].n), RPC_BULK_MAX);
+                size_t length = to[i].body.n + to[i].inserted;
+                size_t work = MIN(MAX(length / RPC_BULK_ITEM_MAX, to[i].n), RPC_BULK_MAX);
                 int64_t wait_ns = to[i].wait_ns + (int64_t)work * PER_CALL_NS;
                 shared[i].peer = to[i].calls[0]->peer;
                 shared[i].rq = (struct rpc_request){ .method = "PUT",
@@ -138,6 +195,13 @@ static struct err *send_bundles(struct rpc_client *c, const struct round *r, str
                                                      .body = buf_str(&to[i].body),
                                                      .idle_timeout_ns = wait_ns,
                                                      .max = RPC_BULK_BYTES(to[i].n) };
+                if (to[i].ninserts > 0) {
+                        shared[i].rq.body = STR_NONE;
+                        shared[i].rq.body_read = read_bundle;
+                        shared[i].rq.body_rewind = rewind_bundle;
+                        shared[i].rq.body_arg = &to[i];
+                        shared[i].rq.body_length = (int64_t)length;
+                }
                 atomic_fetch_add(&calls_sent, to[i].n);
         }
         atomic_fetch_add(&rounds_sent, 1);
@@ -166,12 +230,13 @@ static void prepare_results(struct rpc_fan *calls, size_t n, struct str path)
         }
 }
 
-void rpc_bulk_send(struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t wait_ns)
+void rpc_bulk_send(struct rpc_client *c, struct rpc_fan *calls,
+                   const struct rpc_bulk_insert *inserts, size_t n, int64_t wait_ns)
 {
         if (n == 0)
                 return;
         struct str target = calls[0].rq.target;
-        struct share s = { .calls = calls, .n = n, .wait_ns = wait_ns };
+        struct share s = { .calls = calls, .inserts = inserts, .n = n, .wait_ns = wait_ns };
         const struct round r = { .path = str_cut(&target, '?'), .n = 1, .shares = { &s } };
         prepare_results(calls, n, r.path);
         send_round(c, &r);

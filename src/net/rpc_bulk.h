@@ -29,10 +29,16 @@ void rpc_bulk_fanout_file(struct rpc_client *c, struct rpc_fan *calls, size_t n,
 /* rpc_bulk_fanout() for rpc_call_with(). */
 MUST_CHECK struct err *rpc_bulk_call(struct rpc_client *c, const struct rpc_peer *peer,
                                      const struct rpc_request *rq, struct buf *b);
+/* Data that belongs into a call's body at this offset. It is sent from where it is. */
+struct rpc_bulk_insert {
+        size_t at;
+        struct str data;
+};
 /* Sends calls of one thread like a round: at most RPC_BULK_MAX for each peer, all to one path, and each with at most
- * RPC_BULK_ITEM_MAX bytes, besides RPC_BULK_FILES_MAX in all. A request waits `wait_ns`, and some more for its calls
- * and bytes. */
-void rpc_bulk_send(struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t wait_ns);
+ * RPC_BULK_ITEM_MAX bytes, besides RPC_BULK_FILES_MAX in all. `inserts` is null, or has one element for each call; the
+ * responses to such calls must be short. A request waits `wait_ns`, and some more for its calls and bytes. */
+void rpc_bulk_send(struct rpc_client *c, struct rpc_fan *calls,
+                   const struct rpc_bulk_insert *inserts, size_t n, int64_t wait_ns);
 /* Does the same work for several items. */
 typedef void rpc_bulk_joint_fn(void *const *items, unsigned n);
 /* Shares other work than a call: one of the operations that use this name calls fn with the items of all. */

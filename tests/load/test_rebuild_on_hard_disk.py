@@ -6,14 +6,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib import loopfs
+from lib import loopfs, pages
 from lib.cluster import Cluster
 from lib.hard_disk import HardDisk
 from lib.node import scratch_until_exit
 
 
 @pytest.mark.parametrize(("redundancy", "size", "count", "most"), [
-    ("3", 160_000, 1000, 1),
+    ("3", 160_000, 1000, 0.3),
     ("3", 16_000_000, 32, 6),
     ("2+1", 2_000_000, 200, 2),
 ])
@@ -37,6 +37,7 @@ def test_flushes_for_each_object(redundancy, size, count, most):
         c.admin("set-config", {"rebalance": {"enabled": False}})
         new = c.add("target")
         new.dirs = [disk.path / "disk"]
+        new.env["ORLOP_FAULT"] = pages.ALWAYS_GROUPS
         new.start("--join", c.token())
         c.settle()
         os.sync()

@@ -20,9 +20,10 @@
 
 #define PAGE_BYTES_MAX ((size_t)2 << 20) /* in records; files may have RPC_BULK_FILES_MAX */
 #define SLOW_NS (3 * NS_PER_SEC)         /* half of what an owner waits for its holders */
-/* The data is in the page, in its ciphertext, in its put and read back unless it gets a file, and in the messages
+/* The data is in the page, and may be in its ciphertext. Small data is also in its put, read back, and in the messages
  * for the holders. */
-#define COPIES_IN_MEMORY 6u
+#define COPIES_OF_SMALL_DATA 6u
+#define COPIES_OF_A_FILE 2u
 #define BYTES_PER_NAME 8192u /* for a name's transaction */
 
 struct page_write {
@@ -187,7 +188,7 @@ struct flow_page *flow_page_begin(struct node *n, uint64_t bid, const struct flo
                 return NULL;
         *p = (struct flow_page){ .node = n, .snap = snapshot_ref(s), .bucket = b, .options = *o };
         p->takes_files = s->feature_level >= FEATURE_LEVEL_15 && store_takes_groups(n->store);
-        arena_init(&p->arena, 64 * 1024, 0);
+        arena_init(&p->arena, 64 * 1024, SIZE_MAX); /* has_room() is the limit */
         return p;
 }
 
@@ -223,7 +224,8 @@ static bool has_room(struct flow_page *p, size_t size, struct str custom)
         return p->count < FLOW_PAGE_MAX && p->bytes + bytes - in_file <= PAGE_BYTES_MAX &&
                p->file_bytes + in_file <= RPC_BULK_FILES_MAX &&
                flow_take_spare_memory(p->node, &p->charge,
-                                      COPIES_IN_MEMORY * bytes + BYTES_PER_NAME);
+                                      COPIES_OF_SMALL_DATA * (bytes - in_file) +
+                                              COPIES_OF_A_FILE * in_file + BYTES_PER_NAME);
 }
 
 /* Returns the memory for the data of the next write, or null. The write counts after p->count++. */

@@ -257,14 +257,18 @@ struct err *flow__send_state(struct node *n, const struct snapshot *s, const str
 
 /* Returns the number of calls. An update that is too large for a shared call gets none. */
 static unsigned add_calls(struct node *n, const struct flow_update *u, struct rpc_request rq,
-                          struct buf *body, struct rpc_fan *calls)
+                          struct buf *body, struct rpc_fan *calls, struct rpc_bulk_insert *inserts)
 {
-        flow__name_state_encode(&u->state, body);
+        struct rpc_bulk_insert data = { .data = u->state.small };
+        flow__name_state_encode_around(&u->state, body, &data.at);
         rq.body = buf_str(body);
-        if (body->bad || rq.target.n + rq.body.n - file_bytes(n, &u->state) > RPC_BULK_ITEM_MAX)
+        if (body->bad ||
+            rq.target.n + rq.body.n + data.data.n - file_bytes(n, &u->state) > RPC_BULK_ITEM_MAX)
                 return 0;
-        for (unsigned i = 0; i < u->count; i++)
+        for (unsigned i = 0; i < u->count; i++) {
                 calls[i] = (struct rpc_fan){ .peer = cluster_peer_of(u->to[i]), .rq = rq };
+                inserts[i] = data;
+        }
         return u->count;
 }
 
@@ -295,12 +299,13 @@ static void send_page(struct node *n, const struct snapshot *s, struct flow_upda
                 list[i]->err = err_static(ERR_UNAVAILABLE);
         }
         AUTO_FREE struct rpc_fan *calls = malloc(most * sizeof(*calls));
+        AUTO_FREE struct rpc_bulk_insert *inserts = malloc(most * sizeof(*inserts));
         AUTO_ERR struct err *e = flow__prepare(n, RPC_ARGS(&flow__update_spec, &q), &target, &rq);
-        if (calls == NULL || e != NULL)
+        if (calls == NULL || inserts == NULL || e != NULL)
                 return;
         for (unsigned i = 0; i < count; i++)
-                first[i + 1] = first[i] + add_calls(n, list[i], rq, &bodies[i], calls + first[i]);
-        rpc_bulk_send(cluster_rpc(n->cluster), calls, first[count], PAGE_WAIT_NS);
+                first[i + 1] = first[i] + add_calls(n, list[i], rq, &bodies[i], calls + first[i], inserts + first[i]);
+        rpc_bulk_send(cluster_rpc(n->cluster), calls, inserts, first[count], PAGE_WAIT_NS);
         for (unsigned i = 0; i < count; i++) {
                 if (first[i + 1] - first[i] == list[i]->count && take_results(n, list[i], calls + first[i]))
                         list[i]->err = NULL;

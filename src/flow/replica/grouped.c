@@ -7,7 +7,7 @@
 #include "net/rpc_bulk.h"
 #include "store/put_group.h"
 
-#define COPIES_IN_MEMORY 4u /* as read, in the state's message, and in the shared calls */
+#define COPIES_IN_MEMORY 2u /* as read, and in the state's message */
 
 static_assert(RPC_BULK_MAX <= STORE_PAGE_MAX, "the files of all operations fit into one group");
 

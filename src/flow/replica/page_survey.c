@@ -77,7 +77,7 @@ void flow__need_no_copies(struct node *n, const struct snapshot *s, const struct
                 ready[i] &= e == NULL;
                 ncalls += q->count;
         }
-        rpc_bulk_send(cluster_rpc(n->cluster), calls, ncalls, WAIT_NS);
+        rpc_bulk_send(cluster_rpc(n->cluster), calls, NULL, ncalls, WAIT_NS);
         for (unsigned i = 0; i < count; i++) {
                 struct question *q = &questions[i];
                 for (unsigned k = q->first; k < q->first + q->count; k++) {

@@ -38,6 +38,11 @@ static struct err *malformed(const char *what)
 
 void flow__name_state_encode(const struct name_state *state, struct buf *b)
 {
+        flow__name_state_encode_around(state, b, NULL);
+}
+
+void flow__name_state_encode_around(const struct name_state *state, struct buf *b, size_t *ret_at)
+{
         buf_addc(b, VERSION);
         buf_addc(b, (char)((state->whole ? STATE_WHOLE : 0) | (state->flat ? STATE_FLAT : 0) |
                            (state->small.p != NULL ? STATE_SMALL : 0)));
@@ -48,7 +53,11 @@ void flow__name_state_encode(const struct name_state *state, struct buf *b)
         for (size_t i = 0; i < state->n; i++)
                 parcel_encode(&state->rows[i], b);
         if (state->small.p != NULL) {
-                buf_add_lstr(b, state->small);
+                buf_add_varint(b, state->small.n);
+                if (ret_at != NULL)
+                        *ret_at = b->n;
+                else
+                        buf_adds(b, state->small);
                 buf_add_u32(b, hash_crc32c(0, state->small.p, state->small.n));
         }
 }

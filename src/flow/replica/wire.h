@@ -21,6 +21,8 @@ struct name_state {
 };
 /* Appends it. */
 void flow__name_state_encode(const struct name_state *state, struct buf *b);
+/* The same without the included data, if the state has any. *ret_at is then the offset at which it belongs. */
+void flow__name_state_encode_around(const struct name_state *state, struct buf *b, size_t *ret_at);
 /* Decodes it. The rows are in the arena and borrow from `bytes`. MALFORMED. */
 MUST_CHECK struct err *flow__name_state_decode(struct str bytes, struct arena *a, struct name_state *ret);
 

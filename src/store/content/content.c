@@ -361,7 +361,10 @@ static struct err *give_name(struct content_writer *w, struct str self, bool fas
 struct err *content__writer_name(struct content_writer *w, struct str self)
 {
         ASSERT(!w->kept && self.n <= CONTENT_SELF_MAX);
-        return give_name(w, self, true);
+        struct err *e = give_name(w, self, true);
+        free(w->piece); /* the group's next file gets this memory, and has no page faults */
+        w->piece = NULL;
+        return e;
 }
 
 static struct err *finish(struct content_writer *w, struct str self, bool fast)
