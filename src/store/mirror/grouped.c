@@ -170,7 +170,7 @@ void mirror__group_keys(struct mp_set *set, struct mountpath *from, struct group
                 }
 }
 
-/* A change of the layout keeps the stamp. */
+/* A change of the layout keeps the timestamp. */
 static bool has_same_file(const struct record *a, const struct record *b)
 {
         return stamp_cmp(a->stamp, b->stamp) == 0 && a->where == b->where &&

@@ -98,7 +98,7 @@ struct page {
         struct move moves[PAGE_KEYS];
         struct mirrored_key mirrored[PAGE_KEYS]; /* the first `narranged` have their copies */
         struct waiting_key waiting[PAGE_KEYS];
-        struct grouped_key grouped[PAGE_KEYS]; /* of those */
+        struct grouped_key grouped[PAGE_KEYS]; /* one for each waiting key */
         bool unsynced[STORE_MOUNTPATHS_MAX]; /* by index: it may have lazy copies */
         struct commit_op ops[STORE_MOUNTPATHS_MAX];
 };
