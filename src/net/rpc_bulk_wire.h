@@ -8,8 +8,9 @@
 #define RPC_BULK_ITEM_MAX                                                                          \
         ((size_t)64 << 10) /* of both strings together; a larger call travels alone */
 #define RPC_BULK_BYTES(count) ((size_t)(count) * (RPC_BULK_ITEM_MAX + 16))
-#define RPC_BULK_FILES_MAX                                                                         \
-        ((size_t)8 << 20)      /* further bytes in one request, for the data of files */
+/* Senders put at most so much small object data into one request. The data of files may come on top. */
+#define RPC_BULK_RECORDS_MAX ((size_t)2 << 20)
+#define RPC_BULK_FILES_MAX ((size_t)16 << 20)
 #define RPC_BULK_ALONE "alone" /* the head of a result that is too large */
 
 /* A call is its query and its body. A result is "" and its body, or the name of an error code and a message. */

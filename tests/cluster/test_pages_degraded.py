@@ -103,3 +103,19 @@ def test_while_a_target_is_down_and_after_its_return(c: Cluster, user: Account, 
     c.admin("set-config", {"rebalance": {"enabled": True}})
     c.rebalanced()
     assert [contents(user, bucket, f"{folder}/") for folder in ("in", "old", "new", "newer")] == [{}, {}, OBJECTS, OBJECTS]
+
+
+def test_a_holder_without_memory_for_groups_reads_each_file() -> None:
+    """The first call has 4 MiB of files, and a few bytes more than half of the holder's budget."""
+    objects = {f"{i:03}": random.Random(i).randbytes(256 << 10) for i in range(120)}
+    with Cluster(0, 0, both=1, mountpaths=1, secure=True, faults=False) as c:
+        with c.wire() as w:
+            w.expect(w.create_bucket("data", {"redundancy": "2"}))
+        with pages.files(objects) as folder:
+            assert pages.wait(c, pages.start_promote(c, "data", folder)) == ""
+        small = c.add("target").start("--join", c.token(), "--memory", "8MiB")
+        c.settle().rebalanced()
+        assert "no memory is free for a group of files" in small.log()
+        assert "is not on all of its targets" not in c.members[0].log()
+        files = {path.read_bytes()[:256 << 10] for path in small.dirs[0].glob("orlop/content/*/*")}
+        assert files == set(objects.values())

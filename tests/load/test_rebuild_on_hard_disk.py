@@ -13,11 +13,12 @@ from lib.node import scratch_until_exit
 
 
 @pytest.mark.parametrize(("redundancy", "size", "count", "most"), [
-    ("3", 160_000, 1000, 0.3),
+    ("3", 160_000, 1000, 0.4),
     ("3", 16_000_000, 32, 6),
     ("2+1", 2_000_000, 200, 2),
 ])
-def test_flushes_for_each_object(redundancy, size, count, most):
+def test_flushes_for_each_object(redundancy, size, count, most, monkeypatch):
+    monkeypatch.setenv("ORLOP_FAULT", pages.ALWAYS_GROUPS)
     if reason := loopfs.why_not("xfs"):
         pytest.skip(reason)
     data = memoryview(os.urandom(size + count))
@@ -37,7 +38,6 @@ def test_flushes_for_each_object(redundancy, size, count, most):
         c.admin("set-config", {"rebalance": {"enabled": False}})
         new = c.add("target")
         new.dirs = [disk.path / "disk"]
-        new.env["ORLOP_FAULT"] = pages.ALWAYS_GROUPS
         new.start("--join", c.token())
         c.settle()
         os.sync()

@@ -18,8 +18,8 @@
 #include "store/put_group.h"
 #include "store/unstored.h"
 
-#define PAGE_BYTES_MAX ((size_t)2 << 20) /* in records; files may have RPC_BULK_FILES_MAX */
-#define SLOW_NS (3 * NS_PER_SEC)         /* half of what an owner waits for its holders */
+#define FILE_BYTES_MAX (RPC_BULK_FILES_MAX / 2) /* a job has several pages at a time */
+#define SLOW_NS (3 * NS_PER_SEC)                /* half of what an owner waits for its holders */
 /* The data is in the page, and may be in its ciphertext. Small data is also in its put, read back, and in the messages
  * for the holders. */
 #define COPIES_OF_SMALL_DATA 6u
@@ -113,7 +113,7 @@ static void commit_here(struct flow_page *p)
         }
         int64_t began = clock_mono_ns();
         flow__commit_page(p->node, s, b, versions, begun, &p->arena);
-        if (p->file_bytes > 0 && clock_mono_ns() - began >= SLOW_NS) /* readers wait for pages */
+        if (p->file_bytes > 0 && store_group_was_slow(began, SLOW_NS)) /* readers wait for pages */
                 store_pause_groups(p->node->store);
         for (unsigned i = 0; i < begun; i++) {
                 struct err *e = versions[i].err;
@@ -221,8 +221,8 @@ static void commit(struct flow_page *p)
 static bool has_room(struct flow_page *p, size_t size, struct str custom)
 {
         size_t in_file = is_file(p, size) ? size : 0, bytes = size + custom.n;
-        return p->count < FLOW_PAGE_MAX && p->bytes + bytes - in_file <= PAGE_BYTES_MAX &&
-               p->file_bytes + in_file <= RPC_BULK_FILES_MAX &&
+        return p->count < FLOW_PAGE_MAX && p->bytes + bytes - in_file <= RPC_BULK_RECORDS_MAX &&
+               p->file_bytes + in_file <= FILE_BYTES_MAX &&
                flow_take_spare_memory(p->node, &p->charge,
                                       COPIES_OF_SMALL_DATA * (bytes - in_file) +
                                               COPIES_OF_A_FILE * in_file + BYTES_PER_NAME);

@@ -25,14 +25,15 @@
 #include "flow/work.h"
 #include "net/rpc_bulk_wire.h"
 #include "os/clock.h"
+#include "store/put_group.h"
 
 #define LOCK_WAIT_NS (10 * NS_PER_SEC)
 #define REPORT_NS (200 * NS_PER_MS)
-#define BULK_NAMES 64u
+#define BULK_NAMES RPC_BULK_MAX
 #define BULK_NAMES_BESIDE_CLIENTS 8u
 /* The files of one bulk. Their bytes follow its duration, because many targets may be sending to one slow disk. */
 #define BULK_BYTES_LEAST ((uint64_t)256 << 10)
-#define BULK_BYTES_FIRST ((uint64_t)2 << 20)
+#define BULK_BYTES_FIRST ((uint64_t)4 << 20)
 #define BULK_BYTES_BESIDE_CLIENTS ((uint64_t)1 << 20)
 #define BULK_SLOW_NS (2 * NS_PER_SEC)
 #define LOGGED_MAX 5u /* failures of one pass */
@@ -283,32 +284,42 @@ static bool is_small(const struct pass *p, unsigned i)
 static unsigned bulk_length(const struct pass *p, const unsigned *names, unsigned count)
 {
         bool beside_clients = flow_clients_active(p->node);
-        uint64_t bytes = 0;
+        uint64_t in_files = 0, in_records = 0;
         uint64_t most = MIN(p->bulk_bytes, beside_clients ? BULK_BYTES_BESIDE_CLIENTS : UINT64_MAX);
         count = MIN(count, beside_clients ? BULK_NAMES_BESIDE_CLIENTS : BULK_NAMES);
         for (unsigned i = 0; i < count; i++) {
                 uint64_t size = largest_size(&p->names[names[i]]);
-                bytes += size > store_small_max(p->node->store) ? size : 0;
-                if (i > 0 && bytes > most)
+                *(size > store_small_max(p->node->store) ? &in_files : &in_records) += size;
+                if (i > 0 && (in_files > most || in_records > RPC_BULK_RECORDS_MAX))
                         return i;
         }
         return count;
 }
 
-/* Repairs the small names that this node owns, or the other small names, and clears their actions. */
-static void repair_small(struct pass *p, bool owned)
+/* Names of one kind are repaired together, so that the files for one target make large groups. */
+enum kind { OWNED, OWNER_LACKS, OWNER_HAS };
+
+static enum kind kind_of(const struct pass *p, const struct walk_name *name)
+{
+        uint64_t digest = snapshot_digest(p->bucket, name->name);
+        return snapshot_owns(p->snap, digest) ? OWNED
+               : is_at_owner(p, name, digest) ? OWNER_HAS
+                                              : OWNER_LACKS;
+}
+
+/* Repairs the small names of one kind, and clears their actions. */
+static void repair_small(struct pass *p, enum kind kind)
 {
         unsigned names[STEP_CHUNK], count = 0;
         for (unsigned i = 0; i < p->n; i++)
-                if (is_small(p, i) &&
-                    snapshot_owns(p->snap, snapshot_digest(p->bucket, p->names[i].name)) == owned)
+                if (is_small(p, i) && kind_of(p, &p->names[i]) == kind)
                         names[count++] = i;
         for (unsigned at = 0, n; at < count && !atomic_load(&p->cancelled); at += n) {
                 n = bulk_length(p, names + at, count - at);
                 p->bulk = names + at;
                 int64_t began = clock_mono_ns();
                 flow_bulk_run(p->node, n, n, work_in_bulk, p);
-                p->bulk_bytes = clock_mono_ns() - began >= BULK_SLOW_NS
+                p->bulk_bytes = store_group_was_slow(began, BULK_SLOW_NS)
                                         ? MAX(p->bulk_bytes / 4, BULK_BYTES_LEAST)
                                         : MIN(p->bulk_bytes * 2, (uint64_t)RPC_BULK_FILES_MAX);
                 if (clock_mono_ns() >= p->report_ns)
@@ -329,9 +340,9 @@ static struct err *run_chunk(struct pass *p, int64_t asked_ns)
                 p->actions[i] = (unsigned char)plan(p, &p->names[i], outdated);
                 p->is_left[i] = false;
         }
-        repair_small(p,
-                     true); /* first, so that the holders of a name do not all work on it at once */
-        repair_small(p, false);
+        /* Its own names come first, so that the holders of a name do not all work on it at once. */
+        for (enum kind kind = OWNED; kind <= OWNER_HAS; kind++)
+                repair_small(p, kind);
         for (unsigned i = 0; i < p->n; i++) {
                 if (p->actions[i] != 0)
                         p->due[due++] = i;

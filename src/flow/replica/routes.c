@@ -2,13 +2,16 @@
  *
  * Routes of the class PEER call no other target. "prefetch", "copy" and "offer" do, and never call each
  * other in a circle: an offer leads to the other two, which only read. Only a rebalance calls "repair". */
+#define LOG_FOLDER "flow"
 #include "flow/replica/access_times.h"
 #include "flow/replica/routes.h"
 
+#include "base/log_limit.h"
 #include "flow/own/ask.h"
 #include "flow/own/bulk.h"
 #include "flow/own/claim.h"
 #include "flow/own/page.h"
+#include "flow/own/spare_memory.h"
 #include "flow/replica/admit.h"
 #include "flow/replica/baseline.h"
 #include "flow/replica/calls.h"
@@ -19,6 +22,7 @@
 #include "flow/replica/specs.h"
 #include "flow/replica/stage.h"
 #include "flow/replica/sync.h"
+#include "net/rpc_bulk_wire.h"
 #include "store/lost.h"
 #include "store/put_group.h"
 
@@ -411,8 +415,24 @@ static struct err *do_admits(struct rpc_req *rq)
         return rpc_bulk_serve(rq, NULL, flow__admit_serve, run_reads);
 }
 
+/* A connection that closed with unread data would look like a failed holder. */
+static struct err *refuse_files(struct http_req *rq)
+{
+        char piece[16 << 10];
+        for (size_t got = 1; got > 0;)
+                TRY(http_req_read(rq, piece, sizeof(piece), &got));
+        log_limited(LOG_INFO, ERR_NO_MEMORY,
+                    "no memory is free for a group of files, so they are copied one by one");
+        return err_static(ERR_NO_MEMORY);
+}
+
+/* After a refusal, the sender has each file read on its own. */
 static struct err *do_updates(struct rpc_req *rq)
 {
+        __attribute__((cleanup(http_budget_release))) struct http_charge charge = {};
+        size_t length = (size_t)MAX(rq->http->body_length, (int64_t)0);
+        if (!flow_take_spare_memory(rq->ctx, &charge, length) && length > RPC_BULK_RECORDS_MAX * 3 / 2)
+                return refuse_files(rq->http);
         return rpc_bulk_serve(rq, install_updates, do_update, run_writes);
 }
 

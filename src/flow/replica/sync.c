@@ -241,8 +241,16 @@ static struct err *spread(struct syncing *y, const struct replica_report *own, c
         TRY(flow__local_small(y->node, &y->arena, &state));
         state.ticket = stamp_cmp(rq->made.stamp, own->revision.stamp) == 0 ? rq->ticket : rq->prefetch;
         state.base = revision_cmp(rq->made, own->revision) == 0 ? rq->base : own->revision;
-        if (data.complete && all_lack_data && state.ticket == 0)
-                data.grouped = flow__include_file(y->node, y->snap, &y->charge, &y->arena, &state);
+        if (data.complete && all_lack_data && state.ticket == 0 &&
+            flow__include_file(y->node, y->snap, &y->charge, &y->arena, &state)) {
+                struct data_policy grouped = data;
+                grouped.grouped = true;
+                struct err *e = flow__send_state(y->node, y->snap, &state, grouped, holders, count);
+                if (err_code(e) != ERR_NO_MEMORY)
+                        return e;
+                err_free(e);
+                state.small = STR_NONE;
+        }
         data.fetch = state.n > 1 || (flow__row_has_data(&state.rows[0].meta) && state.small.p == NULL);
         return flow__send_state(y->node, y->snap, &state, data, holders, count);
 }

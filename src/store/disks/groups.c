@@ -7,6 +7,7 @@
 #include "base/log_limit.h"
 #include "os/fault.h"
 #include "store/disks/handover.h"
+#include "store/put_group.h"
 
 /* A group of 8 MiB takes a hard disk a tenth of that. */
 #define SLOW_NS (2 * NS_PER_SEC)
@@ -38,17 +39,24 @@ static void group_unref(struct group *g)
         free(g);
 }
 
-/* Tests of groups fail here, so that a busy machine does not turn them into tests of single files. */
-static struct err *begin_pause(void)
+static struct err *pass_pause_point(void)
 {
         FAULT_POINT("store.groups.pause");
         return NULL;
 }
 
+/* Tests of groups fail that point, so that a busy machine does not turn them into tests of single files. */
+bool store_group_was_slow(int64_t began_ns, int64_t limit_ns)
+{
+        if (clock_mono_ns() - began_ns < limit_ns)
+                return false;
+        AUTO_ERR struct err *e = pass_pause_point();
+        return e == NULL;
+}
+
 void disk_pause_groups(struct mountpath *mp)
 {
-        AUTO_ERR struct err *e = begin_pause();
-        if (e != NULL || !content_takes_groups(mp->contents))
+        if (!content_takes_groups(mp->contents))
                 return;
         log_info("%s: a group of files was slow, so bulk work syncs each file for a minute",
                  mp->path);
@@ -77,7 +85,7 @@ static struct err *perform(void *call)
                                 ? content_describe_group(dir, g->drafts, g->n)
                                 : content_write_group(dir, g->drafts, g->n, g->work == WRITE_FAST,
                                                       copy_data, g);
-        if (clock_mono_ns() - began >= SLOW_NS)
+        if (store_group_was_slow(began, SLOW_NS))
                 disk_pause_groups(c->base.mp);
         return e;
 }
