@@ -143,11 +143,11 @@ static void bucket_dealloc(PyObject *o)
 
 /* ---- reading ---- */
 
-/* Where the bytes of one content go: into memory of a known size, or a growing bytearray. */
+/* A growing bytearray for the bytes of one response. */
 struct target {
         char *p;
         size_t n, room;
-        PyObject *grown; /* not null: p and room are its */
+        PyObject *grown; /* p and room are its */
 };
 
 static bool grow(struct target *t, size_t want)
@@ -174,7 +174,7 @@ static bool on_info(void *arg, const struct orlop_info *info, uint64_t length)
 {
         struct target *t = arg;
         (void)info;
-        if (!t->grown || length == 0)
+        if (length == 0)
                 return true;
         if (!grow(t, (size_t)length))
                 return false;
@@ -185,7 +185,7 @@ static bool on_info(void *arg, const struct orlop_info *info, uint64_t length)
 static bool on_bytes(void *arg, const void *p, size_t n)
 {
         struct target *t = arg;
-        if (n > t->room - t->n && (!t->grown || !grow(t, t->n + n + t->n / 2)))
+        if (n > t->room - t->n && !grow(t, t->n + n + t->n / 2))
                 return false;
         memcpy(t->p + t->n, p, n);
         t->n += n;
@@ -221,7 +221,6 @@ static PyObject *bucket_get(PyObject *self, PyObject *args)
 static PyObject *bucket_get_into(PyObject *self, PyObject *args)
 {
         struct core_bucket *b = (struct core_bucket *)self;
-        struct orlop_get_options o = { .offset = 0 };
         const char *object;
         long long offset;
         Py_buffer view;
@@ -230,15 +229,14 @@ static PyObject *bucket_get_into(PyObject *self, PyObject *args)
         enum orlop_code code = ORLOP_OK;
         if (!PyArg_ParseTuple(args, "yLw*:get_into", &object, &offset, &view))
                 return NULL;
-        struct target t = { .p = view.buf, .room = (size_t)view.len };
-        o.offset = offset;
-        o.length = view.len;
+        size_t n = 0;
         if (view.len > 0)
-                WAITING(code = orlop_get(b->h, &b->b, object, &o, on_bytes, &t, &info, &e));
+                WAITING(code = orlop_get_into(b->h, &b->b, object, offset, view.buf,
+                                              (size_t)view.len, &n, &info, &e));
         PyBuffer_Release(&view);
         if (code)
                 return core__raise(&e);
-        return Py_BuildValue("nKsss", (Py_ssize_t)t.n, (unsigned long long)info.size,
+        return Py_BuildValue("nKsss", (Py_ssize_t)n, (unsigned long long)info.size,
                              info.cksum_value, info.version, info.etag);
 }
 

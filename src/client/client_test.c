@@ -363,6 +363,28 @@ static void test_get_resumes(void **state)
         stop(h);
 }
 
+/* A resumed range continues in the caller's memory, and nothing is written beyond that. */
+static void test_get_into(void **state)
+{
+#define PARTIAL(length, range) \
+        "HTTP/1.1 206 X\r\nContent-Length: " length "\r\nContent-Range: bytes " range "/11\r\n" HELLO "\r\n"
+        const struct step steps[] = { { PARTIAL("9", "2-10") "llo ", false },
+                                      { PARTIAL("5", "6-10") "world", false },
+                                      { PARTIAL("9", "2-10") "LLO WORLD", false } };
+        struct orlop *h = start(steps, 3);
+        char data[] = "............";
+        size_t n;
+        (void)state;
+        assert_int_equal(orlop_get_into(h, &bucket, "o", 2, data, 12, &n, NULL, NULL), ORLOP_OK);
+        assert_int_equal(n, 9);
+        assert_string_equal(data, "llo world...");
+        assert_int_equal(orlop_get_into(h, &bucket, "o", 2, data, 3, &n, NULL, NULL), ORLOP_CANCELLED);
+        assert_string_equal(data + 3, " world...");
+        assert_int_equal(orlop_get_into(h, &bucket, "o", 2, data, 0, &n, NULL, NULL), ORLOP_INVALID);
+        assert_int_equal(orlop_get_into(h, &bucket, "o", INT64_MAX, data, 2, &n, NULL, NULL), ORLOP_INVALID);
+        stop(h);
+}
+
 static void test_get_changed(void **state)
 {
         const struct step steps[] = { { "HTTP/1.1 200 OK\r\nContent-Length: 11\r\n" HELLO "\r\nhello ", false },
@@ -496,6 +518,7 @@ int main(void)
                 cmocka_unit_test(test_head_error),    cmocka_unit_test(test_busy),
                 cmocka_unit_test(test_busy_after_a_redirect),        cmocka_unit_test(test_get),
                 cmocka_unit_test(test_get_damaged),   cmocka_unit_test(test_get_resumes), cmocka_unit_test(test_get_changed),
+                cmocka_unit_test(test_get_into),
                 cmocka_unit_test(test_get_range),     cmocka_unit_test(test_list),        cmocka_unit_test(test_append),
                 cmocka_unit_test(test_append_refused),
                 cmocka_unit_test(test_no_server),     cmocka_unit_test(test_header_injection),

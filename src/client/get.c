@@ -22,13 +22,20 @@
 #define SLICE_SILENCE_NS (10 * NS_PER_SEC)
 #define NO_PLANS_NS (30 * NS_PER_SEC)
 
+/* The rest of the caller's memory. */
+struct room {
+        char *p;
+        size_t left;
+};
+
 struct get {
         struct orlop *h;
         const struct orlop_bucket *b;
         const char *object;
         const struct orlop_get_options *o;
-        bool (*write)(void *arg, const void *p, size_t n);
+        bool (*write)(void *arg, const void *p, size_t n); /* null: the body goes to `room` */
         void *arg;
+        struct room room;
         struct orlop_info info;   /* of the first answer */
         uint64_t start, length;   /* of the body within the object; length of the whole body */
         uint64_t done;            /* bytes given to the caller */
@@ -164,26 +171,39 @@ static struct err *read_reply(void *reply, void *p, size_t n, size_t *ret_n)
         return http_reply_read(reply, p, n, ret_n);
 }
 
+static bool fill(struct room *to, const void *p, size_t n)
+{
+        if (n > to->left)
+                return false;
+        if (p != to->p)
+                memcpy(to->p, p, n);
+        to->p += n;
+        to->left -= n;
+        return true;
+}
+
 static bool deliver(void *get, const void *p, size_t n)
 {
         struct get *g = get;
         if (g->cksum)
                 cksum_update(g->cksum, p, n);
         g->done += n;
-        return g->write(g->arg, p, n);
+        return g->write ? g->write(g->arg, p, n) : fill(&g->room, p, n);
 }
 
 static enum orlop_code read_body(struct get *g, source_fn *read, void *from, uint64_t until, char *piece,
                                  struct orlop_error *ret_error)
 {
         while (g->done < until) {
-                size_t n;
-                struct err *e = read(from, piece, READ_SIZE, &n);
+                /* Once the room is full, a read into the piece finds the body's end or its excess. */
+                char *to = g->room.left ? g->room.p : piece;
+                size_t n, most = g->room.left ? MIN(g->room.left, READ_SIZE) : READ_SIZE;
+                struct err *e = read(from, to, most, &n);
                 if (e)
                         return client__error_of(ret_error, e);
                 if (n == 0)
                         return ORLOP_OK;
-                if (!deliver(g, piece, n))
+                if (!deliver(g, to, n))
                         return client__error(ret_error, ORLOP_CANCELLED, "cancelled");
         }
         return ORLOP_OK;
@@ -314,21 +334,6 @@ static enum orlop_code get_all(struct get *g, char *piece, struct orlop_error *r
         return code;
 }
 
-struct room {
-        char *p;
-        size_t left;
-};
-
-static bool fill(void *room, const void *p, size_t n)
-{
-        struct room *to = room;
-        if (n > to->left)
-                return false;
-        to->p = mempcpy(to->p, p, n);
-        to->left -= n;
-        return true;
-}
-
 /* Reads a range as the continuation of the first answer, so it must have the same version. */
 static enum orlop_code read_range(void *parallel, uint64_t offset, char *p, size_t n, struct orlop_error *ret_error)
 {
@@ -336,12 +341,11 @@ static enum orlop_code read_range(void *parallel, uint64_t offset, char *p, size
         const struct get *whole = x->get;
         offset += x->start;
         const struct orlop_get_options o = { .offset = (int64_t)(whole->start + offset), .length = (int64_t)n };
-        struct room room = { p, n };
-        struct get g = { .h = whole->h, .b = whole->b, .object = whole->object, .o = &o, .write = fill, .arg = &room, .info = whole->info,
+        struct get g = { .h = whole->h, .b = whole->b, .object = whole->object, .o = &o, .room = { p, n }, .info = whole->info,
                          .start = whole->start + offset, .length = n, .continues = true, .begun = true, .plan = PLAN_NONE };
         AUTO_FREE char *piece = malloc(READ_SIZE);
         enum orlop_code code = piece ? get_all(&g, piece, ret_error) : client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
-        return !code && room.left > 0 ? changed(ret_error) : code;
+        return !code && g.room.left > 0 ? changed(ret_error) : code;
 }
 
 static enum orlop_code verify(struct get *g, struct orlop_error *ret_error)
@@ -370,19 +374,18 @@ static enum orlop_code get_verified(struct get *g, struct orlop_error *ret_error
         return code;
 }
 
-static bool fits_exactly(void *room, const struct orlop_info *info, uint64_t body_length)
+static bool fits_exactly(void *size, const struct orlop_info *info, uint64_t body_length)
 {
         (void)info;
-        return body_length == ((struct room *)room)->left;
+        return body_length == *(size_t *)size;
 }
 
 enum orlop_code client__get_sized(struct orlop *h, const struct orlop_bucket *b, const char *object, char *p, size_t size)
 {
         static const struct orlop_get_options o = { .on_info = fits_exactly };
-        struct room room = { p, size };
-        struct get g = { .h = h, .b = b, .object = object, .o = &o, .write = fill, .arg = &room, .no_wait = true };
+        struct get g = { .h = h, .b = b, .object = object, .o = &o, .arg = &size, .room = { p, size }, .no_wait = true };
         enum orlop_code code = get_verified(&g, NULL);
-        return (g.begun && g.length != size) || (!code && room.left > 0) ? ORLOP_CONFLICT : code;
+        return (g.begun && g.length != size) || (!code && g.room.left > 0) ? ORLOP_CONFLICT : code;
 }
 
 enum orlop_code orlop_get(struct orlop *h, const struct orlop_bucket *b, const char *object, const struct orlop_get_options *o,
@@ -395,4 +398,22 @@ enum orlop_code orlop_get(struct orlop *h, const struct orlop_bucket *b, const c
         if (!code && ret_info)
                 *ret_info = g.info;
         return code;
+}
+
+enum orlop_code orlop_get_into(struct orlop *h, const struct orlop_bucket *b, const char *object,
+                               int64_t offset, void *p, size_t n, size_t *ret_n,
+                               struct orlop_info *ret_info, struct orlop_error *ret_error)
+{
+        if (n == 0 || n > (uint64_t)(INT64_MAX - MAX(offset, (int64_t)0)))
+                return client__error(ret_error, ORLOP_INVALID,
+                                     "cannot read a range of %zu bytes at offset %" PRId64, n, offset);
+        const struct orlop_get_options o = { .offset = offset, .length = (int64_t)n };
+        struct get g = { .h = h, .b = b, .object = object, .o = &o, .room = { p, n } };
+        enum orlop_code code = get_verified(&g, ret_error);
+        if (code)
+                return code;
+        *ret_n = n - g.room.left;
+        if (ret_info)
+                *ret_info = g.info;
+        return ORLOP_OK;
 }

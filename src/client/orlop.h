@@ -274,6 +274,11 @@ struct orlop_get_options {
 enum orlop_code orlop_get(struct orlop *h, const struct orlop_bucket *b, const char *object, const struct orlop_get_options *o,
                           bool (*write)(void *arg, const void *p, size_t n), void *arg, struct orlop_info *ret_info,
                           struct orlop_error *ret_error);
+/* Reads a range of n > 0 bytes straight into p, which saves a copy. `offset` is as in orlop_get_options. *ret_n is below n if the
+ * object ends earlier. A response that exceeds n bytes is CANCELLED. After an error, the bytes at p are undefined. */
+enum orlop_code orlop_get_into(struct orlop *h, const struct orlop_bucket *b, const char *object,
+                               int64_t offset, void *p, size_t n, size_t *ret_n,
+                               struct orlop_info *ret_info, struct orlop_error *ret_error);
 /* Gets the size, checksum, version and metadata of an object. */
 enum orlop_code orlop_head(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_info *ret_info,
                            struct orlop_error *ret_error);
