@@ -73,6 +73,10 @@ FOLDERS = {
     "Market-1501": Layout("objects", names("bounding_box_train/000{}_c1s1.jpg", 2), names("{}/0.jpg", "bounding_box_test gt_bbox gt_query query"), True),
     "ScanNet": Layout("objects", names("scans/scene000{}_00/mesh.ply", 2), ["scans_test/scene0707_00/mesh.ply", "tasks/a.zip"], True),
     "MNIST": Layout("objects", names("train-{}-ubyte", "images-idx3 labels-idx1"), names("t10k-{}-ubyte", "images-idx3 labels-idx1"), True),
+    "torchvision's MNIST": Layout(
+        "objects", names("raw/train-{}-ubyte", "images-idx3 labels-idx1"),
+        names("raw/{}-{}-ubyte.gz", "t10k train", "images-idx3 labels-idx1") + names("raw/t10k-{}-ubyte", "images-idx3 labels-idx1"), True),
+    "splits with their downloads": Layout("lines", names("train/{}.jsonl", 2), names("train/{}.jsonl.gz", 2) + ["test/0.jsonl"], True),
     "CIFAR-10, by the documented pattern": Layout("objects", names("data_batch_{}", 5), ["test_batch", "batches.meta"], False, "data_batch_*"),
     "classes that contain another's name": Layout("objects", names("a/{}/0.jpg", "test_tube tube") + names("b/{}/0.jpg", "blood blood_test bone skin") + names("c/{}/0.jpg", "web web-dev")),
     "nanoGPT": Layout("tokens", ["train.npy"], ["val.npy", "meta.pkl"], True),
@@ -116,7 +120,7 @@ def file_of(name, unit, number):
     if name.endswith(".csv"):
         return f"n,text\n1,{name}\n".encode()
     data = jsonl([{"text": name}]) if unit == "lines" else npy(numpy.array([number])) if unit == "tokens" else name.encode()
-    return gzip.compress(data) if name.endswith(".gz") else data
+    return gzip.compress(data) if name.endswith(".gz") and unit != "objects" else data
 
 
 @pytest.mark.parametrize("layout", FOLDERS.values(), ids=FOLDERS)

@@ -197,6 +197,27 @@ def _for_training(where: str, found: _Mixture, select: Select) -> str | None:
     return _best(_training_patterns(where, found.training, wanted), wanted, select)
 
 
+def _copies(names: list[str]) -> dict[str, str]:
+    """The names that are also present in compressed form, each with the extension of that form."""
+    compressed = {stem: kind for stem, kind in map(splitext, names) if kind in _COMPRESSED}
+    return {name: compressed[name] for name in compressed.keys() & names}
+
+
+def _one_form(where: str, names: list[str], select: Select) -> str | None:
+    """A pattern that selects each of these files once. None if there is no such pattern, or no file has a copy."""
+    if not (twice := _copies(names)):
+        return None
+    first = min(twice)
+    last_word = re.search(r"[-_][A-Za-z]+$", first)  # in place of an extension, as in train-images-idx3-ubyte
+    kinds = splitext(first)[1] or (last_word[0] if last_word else ""), twice[first]
+    start = where.partition("*")[0] if "*" in where or not first.startswith(f"{where}/") else f"{where}/"
+    stems = [f"{start}*", f"{start}**/*", *([where] if where.endswith("*") else [])]
+    patterns = [stem + kind for kind in kinds if kind for stem in stems]
+    forms = set(names) - {stem + kind for stem, kind in twice.items()}, set(names) - twice.keys()
+    whole = (pattern for form in forms if (pattern := _best(patterns, form, select)) and len(list(select(pattern))) == len(form))
+    return next(whole, None)
+
+
 def _advice(bucket: str, pattern: str | None) -> str:
     return "choose the files with a pattern" if pattern is None else f"freeze {f'{bucket}/{pattern}'!r}"
 
@@ -222,21 +243,17 @@ def _unassigned(names: Iterable[str], found: _Mixture) -> str:
 
 def check_splits(bucket: str, where: str, levels: Levels, select: Select) -> None:
     if found := levels.mixture():
+        if pattern := _for_training(where, found, select):
+            pattern = _one_form(pattern, list(select(pattern)), select) or pattern
         raise Invalid(
             f"{bucket}/{where} has both {found.training!r} and {found.evaluation!r}, so evaluation data would be trained on. "
-            f"For the training data, {_advice(bucket, _for_training(where, found, select))}.{_unassigned(select(where), found)} {_OVERRIDE}"
+            f"For the training data, {_advice(bucket, pattern)}.{_unassigned(select(where), found)} {_OVERRIDE}"
         )
 
 
 def check_copies(bucket: str, where: str, names: list[str], select: Select) -> None:
-    compressed = {stem: kind for stem, kind in map(splitext, names) if kind in _COMPRESSED}
-    if twice := compressed.keys() & names:
-        first = min(twice)
-        start = where.partition("*")[0] if "*" in where or not first.startswith(f"{where}/") else f"{where}/"
-        patterns = [f"{start}{stars}{kind}" for kind in (splitext(first)[1], compressed[first]) for stars in ("*", "**/*") if kind]
-        forms = set(names) - {stem + compressed[stem] for stem in twice}, set(names) - twice
-        whole = (pattern for form in forms if (pattern := _best(patterns, form, select)) and len(list(select(pattern))) == len(form))
+    if twice := _copies(names):
         raise Invalid(
-            f"{bucket}/{where} has {first!r} also in compressed form, so its samples would be read twice. "
-            f"For one form, {_advice(bucket, next(whole, None))}. {_OVERRIDE}"
+            f"{bucket}/{where} has {min(twice)!r} also in compressed form, so its samples would be read twice. "
+            f"For one form, {_advice(bucket, _one_form(where, names, select))}. {_OVERRIDE}"
         )
