@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import json
 import os
-import re
 import shlex
 import sys
 import threading
@@ -18,7 +17,7 @@ from ._changes._copying import Totals
 from ._saving import _published, _publishing
 from ._sets._templates import Form
 from ._tables._csv import DECIMALS, QUOTINGS, TYPES
-from .bucket import locate_object
+from .bucket import locate_object, looks_like_address
 from .errors import Invalid, NotFound, TimedOut, Unreachable
 from .frozen import SUFFIX, UNITS, Frozen, freeze
 from .shards import DOTS
@@ -266,7 +265,7 @@ def _publish(args: argparse.Namespace, options: dict[str, str | None]) -> int:
 def _download(args: argparse.Namespace, options: dict[str, str | None]) -> int:
     if args.keep is not None and args.keep < 1:
         _parser().error("--keep must be at least 1")
-    if re.match(r"\w+:/", args.directory) or not args.directory:
+    if looks_like_address(args.directory) or not args.directory:
         raise Invalid(f"DIR must be a local directory, such as /var/cache/chat, not {args.directory!r}")
     if "://" not in args.name or not args.name.endswith(SUFFIX):
         raise Invalid(f"NAME must be a published model, such as ais://models/chat/prod{SUFFIX}, not {args.name}: publish it with `python -m orlop publish`")

@@ -20,7 +20,7 @@ from torch.utils.data import DataLoader
 from torchdata.stateful_dataloader import StatefulDataLoader
 
 import orlop.torch as ot
-from orlop.checkpoints import mark
+from orlop.checkpoints import download, mark
 from orlop.corpus import load, mix
 from orlop.torch import Samples
 
@@ -125,7 +125,7 @@ def test_ranks(eight, monkeypatch):
     follow("or pass `rank` and `world`", read(eight), read(eight, rank=1, world=2))
 
 
-def test_loading_a_folder(bucket):
+def test_loading_a_folder(bucket, tmp_path):
     def loads(name):
         return lambda: ot.load(f"{bucket.uri}/{name}")["w"].item() == 1
 
@@ -145,6 +145,9 @@ def test_loading_a_folder(bucket):
     follow(": name the file to load", loads("plain"), loads("plain/model.pt"))
     dcp.save(state, storage_writer=ot.storage_writer(f"{bucket.uri}/dcp"))
     follow("with storage_reader()", loads("dcp"), loads_distributed)
+    model = frozen(bucket, "objects", {"model.safetensors": safetensors.torch.save(state)})
+    follow("pass it to orlop.checkpoints.download()", lambda: ot.load(model.uri),
+           lambda: safetensors.torch.load_file(f"{download(model.uri, tmp_path)}/model.safetensors")["w"].item() == 1)
 
 
 def test_the_trainers_callback(bucket, tmp_path):

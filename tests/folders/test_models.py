@@ -239,6 +239,7 @@ def test_refusals(team):
         (["publish", team.home, team.name], 2, "outside that folder"),
         (["publish", team.store("odd", {"a": b"1", "a/b": b"2"}), team.name], 2, "not a path"),
         (["download", team.name, "ais://models/team/x"], 2, "local directory"),
+        (["download", team.name, Path("ais://models/team/x")], 2, "local directory"),
         (["download", f"{team.home}/text", team.root / "x"], 2, "python -m orlop publish"),
         (["download", f"{team.home}/absent.frozen", team.root / "x"], 3, "absent.frozen"),
         (["download", team.name, team.disk], 1, "move it away"),

@@ -12,6 +12,7 @@ import torch
 from .._client import _streams
 from .._client._limits import Pool
 from .._client._streams import Version
+from .._sets._frozen_file import is_frozen
 from ..bucket import Bucket
 from ..errors import Denied, Invalid, NotFound
 from . import _safetensors
@@ -33,6 +34,11 @@ def load(bucket: Bucket, name: str, weights_only: bool, map_location: Any) -> An
         return _load_folder(bucket, prefix, names, _device(map_location))
     if _safetensors.has_header(version):
         return _load_tensors([(version, _safetensors.tensors(version))], _device(map_location))
+    if is_frozen(bucket, name):  # PyTorch would advise weights_only=False.
+        raise Invalid(
+            f"{version.uri} is a frozen list of files, such as a published model: "
+            "pass it to orlop.checkpoints.download(), and load the model from the local folder that it returns"
+        )
     with version.open() as file:
         return torch.load(file, weights_only=weights_only, map_location=map_location)
 
