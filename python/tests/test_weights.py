@@ -31,7 +31,7 @@ from lib.cluster import Cluster
 from lib.fixtures import Account
 from lib.node import PATIENCE
 from orlop._client import _streams
-from orlop._saving import _weights
+from orlop._saving import _dcp_storage, _weights
 from orlop.checkpoints import download, mark, newest
 
 PART = 1 << 18
@@ -47,6 +47,7 @@ def cluster():
         admin.orlop("bucket", "create", "ais://runs")
         admin.orlop("bucket", "create", "ais://single", "-p", "redundancy=1")
         user = admin.add_user("--prefix=runs/team/=rw", "--prefix=single/team/=rw")
+        started.owner = admin.add_user("--bucket=single=rw")  # may list the whole bucket
         for name in "ORLOP_ENDPOINT", "ORLOP_TOKEN", "ORLOP_CA_FILE":
             patch.setenv(name, user.env()[name])
         yield started
@@ -209,6 +210,42 @@ def test_the_node_of_each_upload_is_lost(cluster, run, monkeypatch, fault):
     cluster.settle().rebalanced()
     for kind, where in jobs:
         assert_same(load(kind, zeros(state), where), state)
+
+
+def test_a_save_begins_while_the_node_with_the_only_copy_is_down(cluster, run, monkeypatch):
+    """The earlier checkpoints have their metadata on that node, so nothing can delete it. One overwrite is interrupted."""
+    victim, wire, old, new = cluster.targets[1], cluster.wire(), make_state(), make_state()
+    monkeypatch.setenv("ORLOP_TOKEN", cluster.owner.env()["ORLOP_TOKEN"])
+    monkeypatch.setattr(_dcp_storage, "_FAILOVER_SECONDS", 0)
+
+    def has_lost_metadata(folder):
+        wire.expect(wire.put("single", f"{folder}/.metadata", b"old"))
+        return f"t[{victim.ids()['target']}]" in wire.head("single", f"{folder}/.metadata")[1]["Ais-Location"]
+
+    folders = filter(has_lost_metadata, (f"down/{n}/step-1" for n in itertools.count()))
+    interrupted, *others = (f"ais://single/{folder}" for folder in itertools.islice(folders, 3))
+    for where in interrupted, *others:
+        save("dcp", old, where)
+    jobs = dict(zip(KINDS, ["ais://single/down/1.pt", *others, "ais://single/down/1.ckpt"], strict=True))
+    victim.kill()
+    try:
+        for kind, where in jobs.items():
+            save(kind, new, where)
+            assert_same(load(kind, zeros(new), where), new)
+        with monkeypatch.context() as patch, pytest.raises(dcp.CheckpointException, match="interrupted"):
+            patch.setattr(_dcp_storage._Folder, "rename", lambda *_: pytest.fail("interrupted"))
+            save("dcp", new, interrupted)
+        with pytest.raises(dcp.CheckpointException, match="orlop.errors.Busy"):
+            save("dcp", new, interrupted, overwrite=False, patience=0)
+        with pytest.raises(orlop.Busy):
+            newest("ais://single/down", patience=0)
+    finally:
+        victim.start()
+    cluster.settle().rebalanced()
+    for kind, where in jobs.items():
+        assert_same(load(kind, zeros(new), where), new)
+    assert_same(load("dcp", zeros(old), interrupted), old)
+    assert all(newest(where.removesuffix("/step-1")) == where for where in (interrupted, *others))
 
 
 def _save_until_killed(run):

@@ -59,20 +59,31 @@ def upload(bucket: Bucket, name: str, write: Callable[[Any], object]) -> None:
 def create_if_absent(bucket: Bucket) -> None:
     """Needs the right to create buckets only if there is no such bucket."""
     try:
-        bucket._has_prefix("")
+        bucket._core.header(*_bucket_address(bucket, "buckets", {}), "Date")  # Unlike a listing, this needs no target.
     except NotFound:
         bucket.create(exist_ok=True)
     except Denied:
-        pass  # a user who may not list the bucket may still be allowed to write to it
+        pass  # a user who may not see the bucket may still be allowed to write to it
 
 
-def _address(bucket: Bucket, name: str, query: dict[str, str]) -> tuple[str, str]:
-    """The path and the query of a native request for an object."""
+def impatient(bucket: Bucket, seconds: float = 0) -> Bucket:
+    """A handle that waits at most this long for a node, which may never come back. It waits for a rate limit as before."""
+    key = "_own_patience" if bucket._options["patience"] is None else "patience"
+    return Bucket(bucket.uri, **{**bucket._options, key: min(seconds, bucket._core.patience)})
+
+
+def _bucket_address(bucket: Bucket, resource: str, query: dict[str, str]) -> tuple[str, str]:
     scheme, _, path = bucket.uri.partition("://")
     namespace, _, bucket_name = path.rpartition("/")
     provider = {"s3": "aws", "gs": "gcp", "az": "azure", "oc": "oci"}.get(scheme, scheme)
     query = {"provider": provider, **query, **({"namespace": namespace} if namespace else {})}
-    return f"/v1/objects/{bucket_name}/{quote(_raw(name))}", urlencode(query)
+    return f"/v1/{resource}/{bucket_name}", urlencode(query)
+
+
+def _address(bucket: Bucket, name: str, query: dict[str, str]) -> tuple[str, str]:
+    """The path and the query of a native request for an object."""
+    path, encoded = _bucket_address(bucket, "objects", query)
+    return f"{path}/{quote(_raw(name))}", encoded
 
 
 def quoted(etag: str) -> str:
@@ -165,11 +176,9 @@ class _Parts:
         """upload() completes the object after its function has returned."""
 
     def _begin(self) -> None:
-        # This request waits for the cluster, and fails at once if the address or the bucket is wrong. The requests of the
-        # upload itself must not wait, except for a rate limit: its node may never come back.
+        # This request waits for the cluster, and fails at once if the address or the bucket is wrong.
         self._bucket._core.fetch("/v1/health", "")
-        key = "_own_patience" if self._bucket._options["patience"] is None else "patience"
-        self._core = Bucket(self._bucket.uri, **{**self._bucket._options, key: 0})._core
+        self._core = impatient(self._bucket)._core
         try:
             self._upload = self._core.upload_begin(_raw(self._name))
         except (Busy, TimedOut, Unreachable):

@@ -2,6 +2,7 @@
 
 PyTorch overwrites the data files under the old metadata. This writer deletes that metadata first. With
 use_collectives=False, no rank waits for that and each has metadata of its own, so the ranks also record which save it is.
+If the folder cannot be listed, as in a bucket with one copy while a node is down, the data files get new names instead.
 """
 
 from __future__ import annotations
@@ -11,9 +12,11 @@ import copy
 import io
 import os
 import re
+import secrets
 import uuid
 from collections import Counter
 from collections.abc import Generator
+from dataclasses import replace
 from functools import partial
 from queue import Queue
 from typing import Any
@@ -27,10 +30,12 @@ from .._client import _streams
 from .._client._limits import Pool
 from ..bucket import _OPTIONS, check_address, locate
 from ..checkpoints import _MARKER
-from ..errors import Changed, NotFound
+from ..errors import Busy, Changed, NotFound, TimedOut, Unreachable
 from ._dcp_reading import Loading
 
 _SHARED_ID = "orlop-"
+_FAILOVER_SECONDS = 15  # A bucket with redundancy can be listed again sooner.
+_UNAVAILABLE = Busy, TimedOut, Unreachable
 _saves: Counter[tuple[str, str]] = Counter()
 
 
@@ -46,6 +51,14 @@ def _finished(value: Any) -> Future[Any]:
     future: Future[Any] = Future()
     future.set_result(value)
     return future
+
+
+def _with_new_names(plans: list[Any]) -> list[Any]:
+    """No file of an earlier save is then overwritten, so its metadata stays true until the new metadata replaces it.
+
+    The names keep the form __NUMBER_NUMBER.distcp, by which newest() finds them in the metadata."""
+    save = 10**17 + secrets.randbelow(9 * 10**17)
+    return [replace(plan, storage_data=replace(plan.storage_data, prefix=f"__{save}{rank}_")) for rank, plan in enumerate(plans)]
 
 
 class _Folder(FileSystemBase):
@@ -142,11 +155,29 @@ class Writer(FileSystemWriter):
         _streams.upload(self.fs.bucket, self.fs.name(file[0]), write)
         return results
 
+    def _metadata_exists(self) -> bool:
+        """With `overwrite`, PyTorch asks only in order to warn, so the save does not wait for the answer."""
+        if not self.overwrite:
+            return super()._metadata_exists()
+        asking = copy.copy(self)
+        asking.fs = copy.copy(self.fs)
+        asking.fs.bucket = _streams.impatient(self.fs.bucket)
+        with contextlib.suppress(*_UNAVAILABLE):
+            return FileSystemWriter._metadata_exists(asking)
+        return False
+
     def prepare_global_plan(self, plans: list[Any]) -> list[Any]:
         """It runs before any data is written: on the coordinator, or without collectives on every rank."""
         stale = {_MARKER, ".metadata"}
         if getattr(self, "use_collectives", True):
-            present = {entry.name.rpartition("/")[2] for entry in self.fs.bucket.list(self.fs.prefix, recursive=False)}
+            may_rename = all(plan.usable for plan in plans)  # A rank that has cached its plan keeps the names in it.
+            bucket = _streams.impatient(self.fs.bucket, _FAILOVER_SECONDS) if may_rename else self.fs.bucket
+            try:
+                present = {entry.name.rpartition("/")[2] for entry in bucket.list(self.fs.prefix, recursive=False)}
+            except _UNAVAILABLE:
+                if not may_rename:
+                    raise
+                return _with_new_names(super().prepare_global_plan(plans))
             stale |= {name for name in present if re.fullmatch(r"__\d+\.metadata", name)}
         else:
             stale.add(f"__{self.rank}.metadata")
