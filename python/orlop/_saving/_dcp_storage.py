@@ -156,7 +156,7 @@ class Writer(FileSystemWriter):
         return results
 
     def _metadata_exists(self) -> bool:
-        """With `overwrite`, PyTorch asks only in order to warn, so the save does not wait for the answer."""
+        """With `overwrite`, PyTorch asks only in order to warn, so the save does not wait for a node that is down."""
         if not self.overwrite:
             return super()._metadata_exists()
         asking = copy.copy(self)
