@@ -12,7 +12,7 @@ uint64_t store_grouped_max(const struct store *s);
 bool store_takes_groups(struct store *s);
 /* Whether work with a group, which began at this time of clock_mono, has reached the limit. */
 bool store_group_was_slow(int64_t began_ns, int64_t limit_ns);
-/* Makes store_takes_groups() false for a minute, after work with a group was slow. */
+/* Makes store_takes_groups() false for a while, after work with a group was slow. */
 void store_pause_groups(struct store *s);
 
 /* Begins a put that has all of its data. Data above store_small_max() is borrowed until one of the following calls,

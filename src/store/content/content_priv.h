@@ -26,7 +26,7 @@ struct content_dir {
         const _Atomic bool *stop; /* true ends a cleaning early; may be null */
         _Atomic bool no_tmpfile; /* the file system has no O_TMPFILE: unfinished files have names in work/ */
         bool has_syncfs;         /* syncfs_is_safe() */
-        _Atomic int64_t no_groups_until_ns; /* group.c */
+        _Atomic int64_t no_groups_until_ns, pause_ns; /* group.c */
         _Atomic unsigned describing; /* running calls of content_file_set_self(), each with a temporary file */
         _Atomic uint64_t released; /* a bit for each marked home, by its digest */
         struct mutex lock;       /* guards flight */

@@ -11,7 +11,8 @@
 #include "store/content/content_priv.h"
 
 #define SYNCFS_MIN 8u /* fewer files do not repay the wait for other dirty data */
-#define PAUSE_NS (60 * NS_PER_SEC)
+#define PAUSE_FIRST_NS NS_PER_SEC
+#define PAUSE_MAX_NS (64 * NS_PER_SEC)
 #define DESCRIPTORS_SHARE 8u /* requests need the others */
 
 static atomic_uint open_files; /* of all groups in this process */
@@ -21,9 +22,13 @@ bool content_takes_groups(const struct content_dir *d)
         return d->has_syncfs && clock_mono_coarse_ns() >= d->no_groups_until_ns;
 }
 
+/* One slow syncfs has often just written the dirty data that made it slow, so only repeated pauses are long. */
 void content_pause_groups(struct content_dir *d)
 {
-        d->no_groups_until_ns = clock_mono_coarse_ns() + PAUSE_NS;
+        int64_t now = clock_mono_coarse_ns();
+        bool is_repeated = d->pause_ns != 0 && now - d->no_groups_until_ns < PAUSE_MAX_NS;
+        d->pause_ns = is_repeated ? MIN(d->pause_ns * 4, PAUSE_MAX_NS) : PAUSE_FIRST_NS;
+        d->no_groups_until_ns = now + d->pause_ns;
 }
 
 static bool take_descriptors(unsigned n)

@@ -16,7 +16,7 @@ struct content_draft {
 typedef struct err *content_data_fn(void *arg, unsigned i, struct buf *to);
 /* Whether a group costs less than its single files here. Any thread; it does not block. */
 bool content_takes_groups(const struct content_dir *d);
-/* Makes that false for a minute. */
+/* Makes that false for a while. */
 void content_pause_groups(struct content_dir *d);
 /* Writes and finishes at most CONTENT_GROUP_MAX files, as content_writer_finish() does with each. After an error none of
  * them exists. That error says nothing about the disk, because it may be another file's. */

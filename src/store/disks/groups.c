@@ -58,7 +58,7 @@ void disk_pause_groups(struct mountpath *mp)
 {
         if (!content_takes_groups(mp->contents))
                 return;
-        log_info("%s: a group of files was slow, so bulk work syncs each file for a minute",
+        log_info("%s: a group of files was slow, so bulk work syncs each file for a while",
                  mp->path);
         content_pause_groups(mp->contents);
 }

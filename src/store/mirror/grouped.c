@@ -7,8 +7,6 @@
 #include "store/disks/reads.h"
 #include "store/mirror/mirror.h"
 
-#define WRITER_BUFFER_MAX ((uint64_t)256 << 10) /* of each file, until the group's sync */
-
 static _Atomic uint64_t memory_taken; /* by all groups of this process */
 
 bool mirror__has_small_file(const struct record *r)
@@ -22,7 +20,7 @@ bool mirror__has_small_file(const struct record *r)
 /* The first copies of a list. */
 struct batch {
         unsigned n;
-        uint64_t data, memory; /* bytes; the memory includes the data */
+        uint64_t bytes;
 };
 
 static bool shares_read(const struct file_copy *copies, unsigned i)
@@ -35,13 +33,10 @@ static struct batch plan_batch(const struct file_copy *copies, unsigned n, uint6
 {
         struct batch b = {};
         for (; b.n < MIN(n, CONTENT_GROUP_MAX); b.n++) {
-                uint64_t size = copies[b.n].record->size;
-                uint64_t data = shares_read(copies, b.n) ? 0 : size;
-                uint64_t memory = b.memory + data + MIN(size, WRITER_BUFFER_MAX);
-                if (memory > (b.n == 0 ? unused : unused / 2))
+                uint64_t size = shares_read(copies, b.n) ? 0 : copies[b.n].record->size;
+                if (b.bytes + size > (b.n == 0 ? unused : unused / 2))
                         break;
-                b.data += data;
-                b.memory = memory;
+                b.bytes += size;
         }
         return b;
 }
@@ -52,7 +47,7 @@ static struct batch take_batch(const struct file_copy *copies, unsigned n)
         struct batch b;
         do
                 b = plan_batch(copies, n, share - MIN(share, taken));
-        while (!atomic_compare_exchange_weak(&memory_taken, &taken, taken + b.memory));
+        while (!atomic_compare_exchange_weak(&memory_taken, &taken, taken + b.bytes));
         return b;
 }
 
@@ -68,7 +63,7 @@ static struct str read_source(const struct file_copy *c, char *to)
 static void write_batch(struct file_copy *copies, struct batch b)
 {
         struct grouped_file files[CONTENT_GROUP_MAX] = {};
-        AUTO_FREE char *memory = malloc(b.data);
+        AUTO_FREE char *memory = malloc(b.bytes);
         char *next = memory;
         if (memory == NULL)
                 return;
@@ -99,7 +94,7 @@ void mirror__copy_grouped(struct file_copy *copies, unsigned n)
                 struct batch b = take_batch(copies + done, n - done);
                 if (b.n > 0)
                         write_batch(copies + done, b);
-                atomic_fetch_sub(&memory_taken, b.memory);
+                atomic_fetch_sub(&memory_taken, b.bytes);
                 done += MAX(b.n, 1u);
         }
 }
