@@ -104,6 +104,7 @@ struct flow_put_options {
         bool parts_suffice;           /* of an upload: its parts have checksums, and are not read to make one of the whole */
         bool streams;                 /* `size` is exact, and the bytes may go to their targets as they arrive (write/writer.h) */
         bool anywhere;                /* with `streams`: such a write may also begin at a node that is not the owner */
+        bool in_memory;               /* `size` is exact, and the bytes wait in memory, which the caller has reserved (object/put_page.h) */
         /* Encrypts the bytes (flow/crypt/data_key.h). Without a key the bucket's default encryption applies, unless `custom`
          * has CUSTOM_SEALED at the begin: then the bytes are ciphertext already. Borrowed until the begin returns. */
         const struct data_key *key;

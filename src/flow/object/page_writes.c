@@ -4,6 +4,7 @@
  * docs/format/replica.md has the call. */
 #include "flow/object/page_writes.h"
 
+#include "flow/crypt/plaintext.h"
 #include "flow/layout/layout.h"
 #include "flow/object/chunks.h"
 #include "flow/object/write.h"
@@ -29,6 +30,8 @@
 struct page_write {
         struct str name, custom, data;
         struct flow_page_result *result;
+        struct write_record *record; /* null, or that of flow__page_add_record() */
+        struct arena *arena;         /* for the record's result */
 };
 
 struct flow_page {
@@ -74,8 +77,12 @@ static struct err *begin_version(struct flow_page *p, const struct bucket *b,
                                  struct flow_page_version *ret)
 {
         struct str data = w->data, custom = w->custom;
+        const struct write_record *r = w->record;
         struct put *put;
-        TRY(flow__encrypt_in_memory(p->node, b, &data, &custom, &p->arena));
+        if (r == NULL)
+                TRY(flow__encrypt_in_memory(p->node, b, &data, &custom, &p->arena));
+        else if (!flow__has_current_key(p->node, b, r))
+                return err_static(ERR_CONFLICT);
         if (!takes_stored(p, data.n)) /* encryption has just been enabled */
                 return err_static(ERR_TOO_LARGE);
         TRY(store_put_begin_grouped(p->node->store, &(struct obj_key){ b->bid, w->name }, data,
@@ -84,7 +91,8 @@ static struct err *begin_version(struct flow_page *p, const struct bucket *b,
                                                 .custom = custom,
                                                 .custom_replace = p->options.custom_replace,
                                                 .cond = flow__write_cond(b, p->options.cond) };
-        cksum_of(b->props.checksum.type, data.p, data.n, m->cksum);
+        if (r == NULL)
+                cksum_of(b->props.checksum.type, data.p, data.n, m->cksum);
         *ret = (struct flow_page_version){ .key = w->name,
                                            .data = data,
                                            .version = { .data = flow__memory_source(data),
@@ -92,7 +100,22 @@ static struct err *begin_version(struct flow_page *p, const struct bucket *b,
                                                         .options = &m->options,
                                                         .cksum_type = b->props.checksum.type,
                                                         .cksum = m->cksum } };
+        if (r != NULL) {
+                ret->version.options = &r->options;
+                ret->version.cksum_type = r->cksum_type;
+                ret->version.cksum = r->cksum.p;
+                ret->version.dated = r->dated;
+        }
         return NULL;
+}
+
+static void complete_record(const struct page_write *w, const struct flow_version *v)
+{
+        struct obj_meta m = v->meta;
+        m.cksum = str_arena(w->arena, m.cksum);
+        m.custom = str_arena(w->arena, m.custom);
+        w->record->meta = w->record->encrypted ? flow_plain_meta(&m) : m;
+        w->record->same = v->same;
 }
 
 static void commit_here(struct flow_page *p)
@@ -101,7 +124,7 @@ static void commit_here(struct flow_page *p)
         const struct bucket *b = flow__bucket_for_page(p->node, s, p->bucket->bid);
         struct flow_page_version *versions = arena_alloc(&p->arena, p->count * sizeof(*versions));
         struct version_memory *memory = arena_alloc(&p->arena, p->count * sizeof(*memory));
-        struct flow_page_result *results[FLOW_PAGE_MAX];
+        const struct page_write *writes[FLOW_PAGE_MAX];
         unsigned begun = 0;
         if (b == NULL || versions == NULL || memory == NULL)
                 return;
@@ -109,7 +132,7 @@ static void commit_here(struct flow_page *p)
                 AUTO_ERR struct err *e =
                         begin_version(p, b, &p->writes[i], &memory[i], &versions[begun]);
                 if (e == NULL)
-                        results[begun++] = p->writes[i].result;
+                        writes[begun++] = &p->writes[i];
         }
         int64_t began = clock_mono_ns();
         flow__commit_page(p->node, s, b, versions, begun, &p->arena);
@@ -117,9 +140,12 @@ static void commit_here(struct flow_page *p)
                 store_pause_groups(p->node->store);
         for (unsigned i = 0; i < begun; i++) {
                 struct err *e = versions[i].err;
-                results[i]->done = versions[i].done && !store_is_unstored(e);
-                if (results[i]->done)
-                        results[i]->err = flow__object_err(e, b, versions[i].key);
+                struct flow_page_result *result = writes[i]->result;
+                result->done = versions[i].done && !store_is_unstored(e);
+                if (result->done && e == NULL && writes[i]->record != NULL)
+                        complete_record(writes[i], &versions[i].version);
+                if (result->done)
+                        result->err = flow__object_err(e, b, versions[i].key);
                 else
                         err_free(e);
         }
@@ -228,6 +254,13 @@ static bool has_room(struct flow_page *p, size_t size, struct str custom)
                                               COPIES_OF_A_FILE * in_file + BYTES_PER_NAME);
 }
 
+static void count_bytes(struct flow_page *p, const struct page_write *w)
+{
+        p->bytes += w->custom.n;
+        *(is_file(p, w->data.n) ? &p->file_bytes : &p->bytes) += w->data.n;
+        w->result->bytes = w->data.n;
+}
+
 /* Returns the memory for the data of the next write, or null. The write counts after p->count++. */
 static char *prepare_write(struct flow_page *p, struct str name, struct str custom, size_t size,
                            struct flow_page_result *ret)
@@ -235,12 +268,11 @@ static char *prepare_write(struct flow_page *p, struct str name, struct str cust
         struct page_write *w = &p->writes[p->count];
         char *data = arena_alloc(&p->arena, size);
         ASSERT(!ret->done);
-        *w = (struct page_write){
-                str_arena(&p->arena, name), str_arena(&p->arena, custom), { data, size }, ret
-        };
-        p->bytes += custom.n;
-        *(is_file(p, size) ? &p->file_bytes : &p->bytes) += size;
-        ret->bytes = size;
+        *w = (struct page_write){ .name = str_arena(&p->arena, name),
+                                  .custom = str_arena(&p->arena, custom),
+                                  .data = { data, size },
+                                  .result = ret };
+        count_bytes(p, w);
         return w->name.p != NULL && w->custom.n == custom.n ? data : NULL;
 }
 
@@ -267,6 +299,28 @@ bool flow__page_add(struct flow_page *p, struct str name, struct str custom,
                                                 : err_static(ERR_NO_MEMORY);
         p->count += e == NULL;
         return e == NULL;
+}
+
+void flow__page_add_record(struct flow_page *p, struct str name, struct str data,
+                           struct write_record *r, struct arena *a, struct flow_page_result *ret)
+{
+        const struct flow_put_options *o = &r->options;
+        ASSERT(p->owner == NULL && r->cksum.p[r->cksum.n] == '\0');
+        if (r->bucket->bid != p->bucket->bid || object_is_older(name) ||
+            (o->cond.kind != COND_NONE && o->cond.kind != COND_ABSENT) || !takes_stored(p, data.n))
+                return;
+        if (!has_room(p, data.n, o->custom)) {
+                commit(p);
+                if (!has_room(p, data.n, o->custom))
+                        return;
+        }
+        p->writes[p->count] = (struct page_write){ .name = name,
+                                                   .custom = o->custom,
+                                                   .data = data,
+                                                   .result = ret,
+                                                   .record = r,
+                                                   .arena = a };
+        count_bytes(p, &p->writes[p->count++]);
 }
 
 static void page_free(struct flow_page *p)

@@ -4,6 +4,7 @@
 
 #include "flow/object/page.h"
 #include "flow/own/source.h"
+#include "flow/write/owner.h"
 #include "net/rpc.h"
 
 /* The node that fills it. */
@@ -13,6 +14,10 @@ bool flow__page_takes(const struct flow_page *p, struct str custom, uint64_t siz
 /* Reads the data, and adds a write. The strings are copied. False: it is left out. */
 bool flow__page_add(struct flow_page *p, struct str name, struct str custom,
                     const struct flow_source *data, struct flow_page_result *ret);
+/* Adds a client's write at its owner, unless it is left out. The page's own options do not count. Everything is
+ * borrowed until flow_page_end(). The record gets its result, in the arena. */
+void flow__page_add_record(struct flow_page *p, struct str name, struct str data,
+                           struct write_record *r, struct arena *a, struct flow_page_result *ret);
 
 /* POST /data/write-many. */
 rpc_handler_fn flow__page_serve;

@@ -3,17 +3,23 @@
  * Two checksums at most: the bucket's (stored, returned) and, when the client sent one of another algorithm, the
  * client's (only compared). A mismatch drops the write: the object stays what it was.
  *
- * An encrypted write passes through write/encrypt.h first. */
+ * An encrypted write passes through write/encrypt.h first. A write `in_memory` gets its writer only if no page has
+ * committed it (put_page.h). */
 #include "flow/changes/record.h"
 #include "flow/crypt/data_key.h"
+#include "flow/layout/layout.h"
 #include "flow/object/chunks.h"
 #include "flow/object/direct.h"
+#include "flow/object/page_writes.h"
+#include "flow/object/put_page.h"
 #include "flow/object/reuse.h"
 #include "flow/object/write.h"
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
 #include "flow/write/encrypt.h"
 #include "flow/write/writer.h"
+
+#define PAGED_SIZE_MAX ((uint64_t)1 << 20) /* store_grouped_max(), which a proxy cannot ask */
 
 struct flow_put {
         struct node *node;
@@ -28,6 +34,12 @@ struct flow_put {
         struct flow_writer writer;
         struct cksum_ctx *stored, *verify; /* verify null: not asked for, or the same as stored */
         struct write_cipher cipher;
+        struct buf memory; /* the stored bytes, with o.in_memory */
+        /* After the end of the data: */
+        bool has_ended;
+        char cksum[CKSUM_HEX_MAX];
+        struct write_record record;
+        struct flow_page_result result; /* no commit follows a result that is done */
 };
 
 static enum cksum_type same_algorithm(enum cksum_type t)
@@ -83,6 +95,10 @@ static struct err *write_stored(void *put, const void *data, size_t len)
 {
         struct flow_put *p = put;
         cksum_update(p->stored, data, len);
+        if (p->o.in_memory) {
+                buf_add(&p->memory, data, len);
+                return buf_err(&p->memory);
+        }
         struct err *e = flow__writer_write(&p->writer, data, len);
         return flow__object_err(e, p->bucket, (struct str){ p->name, p->name_len });
 }
@@ -112,13 +128,28 @@ static enum write_kind kind_of(const struct flow_put_options *o)
         return is_portable && cause.since == 0 ? WRITE_OBJECT : WRITE_LOCAL;
 }
 
+static struct err *begin_writer(struct flow_put *p, const struct write_plan *plan)
+{
+        const struct obj_key key = { p->bucket->bid, { p->name, p->name_len } };
+        return flow__writer_begin(&p->writer, p->node, p->bucket,
+                                  &(struct write_subject){ key, key, p->o.size, p->o.moves }, plan);
+}
+
+static struct err *begin_in_memory(struct flow_put *p)
+{
+        ASSERT(p->o.size >= 0);
+        p->memory.limit = (size_t)p->o.size + 1; /* 0 would be no limit */
+        (void)buf_reserve(&p->memory, (size_t)p->o.size);
+        return buf_err(&p->memory);
+}
+
 struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str name,
                            const struct flow_put_options *o, struct flow_put **ret)
 {
         AUTO_KEY struct data_key data_key;
         const struct write_plan plan = flow__writer_plan(n, b, kind_of(o), o->size);
         TRY(backend_check_writable(&b->bck));
-        if (!plan.streams || !o->anywhere)
+        if (!plan.streams || !o->anywhere || o->in_memory)
                 TRY(flow__check_owner(n, b, name));
         TRY(choose_key(n, b, o, &data_key));
         struct flow_put *p = calloc(1, sizeof(*p));
@@ -132,10 +163,9 @@ struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str na
                 p->o.size = (int64_t)s3_sealed_size((uint64_t)o->size);
         ASSERT(str_copy(p->name, sizeof(p->name), name));
         p->name_len = name.n;
-        const struct obj_key key = { b->bid, { p->name, name.n } };
         struct err *e = put_prepare(p, o);
         if (e == NULL)
-                e = flow__writer_begin(&p->writer, n, b, &(struct write_subject){ key, key, p->o.size, o->moves }, &plan);
+                e = o->in_memory ? begin_in_memory(p) : begin_writer(p, &plan);
         if (e == NULL && flow_key_exists(&data_key))
                 e = flow__cipher_begin(&p->cipher, &data_key, b->props.checksum.type, write_stored, p);
         if (e != NULL) {
@@ -156,7 +186,7 @@ struct err *flow_put_write(struct flow_put *p, const void *data, size_t len)
 struct lent flow_put_lend(void *put)
 {
         struct flow_put *p = put;
-        return encrypts(p) ? (struct lent){ NULL, 0 } : flow__writer_lend(&p->writer);
+        return encrypts(p) || p->o.in_memory ? (struct lent){ NULL, 0 } : flow__writer_lend(&p->writer);
 }
 
 /* Compares what the client announced with what arrived. */
@@ -197,18 +227,72 @@ static struct err *end_data(struct flow_put *p, char ret_hex[static CKSUM_HEX_MA
         return encrypts(p) ? NULL : put_verify(p, ret_hex);
 }
 
+/* A failure is the write's result. */
+static void make_record(struct flow_put *p)
+{
+        if (p->has_ended)
+                return;
+        p->has_ended = true;
+        p->result.err = end_data(p, p->cksum);
+        p->result.done = p->result.err != NULL;
+        p->record = (struct write_record){ .cksum_type = p->bucket->props.checksum.type, .cksum = str_of(p->cksum), .options = p->o,
+                                           .encrypted = encrypts(p), .bucket = p->bucket, .dated = p->dated, .origin = p->origin };
+}
+
+bool flow_put_suits_page(struct node *n, const struct snapshot *s, const struct bucket *b,
+                         uint64_t size)
+{
+        return size <= PAGED_SIZE_MAX && flow__commits_in_place(b) &&
+               !b->props.mirror.enabled && !flow__is_watched(n, s, b) &&
+               flow_chunk_size(&b->props, size) == 0 &&
+               flow__shape_for_write(s, b, size, flow__small_max(n)) == 0;
+}
+
+void flow_put_commit_page(struct flow_put *const *puts, struct arena *const *arenas, unsigned n)
+{
+        static const struct flow_put_options none;
+        struct flow_page *page = n > 0 ? flow_page_begin(puts[0]->node, puts[0]->bucket->bid, &none) : NULL;
+        if (page == NULL)
+                return;
+        for (unsigned i = 0; i < n; i++) {
+                struct flow_put *p = puts[i];
+                ASSERT(p->o.in_memory && !p->has_ended);
+                make_record(p);
+                if (!p->result.done)
+                        flow__page_add_record(page, (struct str){ p->name, p->name_len }, buf_str(&p->memory),
+                                              &p->record, arenas[i], &p->result);
+        }
+        flow_page_end(page);
+}
+
+bool flow_put_is_decided(const struct flow_put *p)
+{
+        return p->result.done;
+}
+
+static struct err *commit_singly(struct flow_put *p, struct arena *a)
+{
+        if (p->o.in_memory) {
+                const struct str name = { p->name, p->name_len };
+                const struct write_plan plan = flow__writer_plan(p->node, p->bucket, kind_of(&p->o), p->o.size);
+                TRY(flow__check_owner(p->node, p->bucket, name));
+                TRY(begin_writer(p, &plan));
+                TRY(flow__object_err(flow__writer_write(&p->writer, p->memory.p, p->memory.n), p->bucket, name));
+        }
+        return flow__writer_commit(&p->writer, &p->record, a);
+}
+
 static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop)
 {
-        char hex[CKSUM_HEX_MAX], text[192];
-        TRY(end_data(p, hex));
-        struct write_record r = { .cksum_type = p->bucket->props.checksum.type, .cksum = str_of(hex), .options = p->o,
-                                  .encrypted = encrypts(p), .bucket = p->bucket, .dated = p->dated, .origin = p->origin };
-        struct err *e = flow__writer_commit(&p->writer, &r, a);
+        char text[192];
+        make_record(p);
+        struct err *e = p->result.done ? p->result.err : commit_singly(p, a);
+        p->result.err = NULL;
         if (err_code(e) == ERR_BUCKET_NOT_FOUND) /* the owner may no longer know its name */
                 return err_first(err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist", bck_text(&p->bucket->bck, text)), e);
         TRY(e);
-        *ret_meta = r.meta;
-        *ret_noop = r.same;
+        *ret_meta = p->record.meta;
+        *ret_noop = p->record.same;
         return NULL;
 }
 
@@ -235,6 +319,8 @@ void flow_put_abort(struct flow_put *p)
         cksum_free(p->verify);
         flow__cipher_fini(&p->cipher);
         flow__writer_fini(&p->writer);
+        buf_fini(&p->memory);
+        err_free(p->result.err);
         free(p->custom);
         free(p);
 }

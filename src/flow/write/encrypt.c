@@ -185,6 +185,16 @@ static struct err *commit_encrypted(struct node *n, const struct bucket *b, stru
         return NULL;
 }
 
+bool flow__has_current_key(struct node *n, const struct bucket *b, const struct write_record *r)
+{
+        const struct encryption by = flow_object_encryption(r->options.custom);
+        if (by.kind == ENCRYPTION_NONE)
+                return flow_bucket_encryption(n, b).kind == ENCRYPTION_NONE;
+        return (!r->encrypted && r->dated != NULL) ||
+               (flow_master_keys_exist(n->master_keys) &&
+                flow_key_is_current(n, r->options.custom, &by));
+}
+
 struct err *flow__commit_with_current_key(struct node *n, const struct bucket *b, struct str name,
                                           bool encrypted, struct flow_version *v, struct arena *a)
 {

@@ -7,6 +7,7 @@
 
 #include "flow/crypt/data_key.h"
 #include "flow/write/commit.h"
+#include "flow/write/owner.h"
 
 /* All zero: the write does not encrypt. */
 struct write_cipher {
@@ -26,6 +27,8 @@ MUST_CHECK struct err *flow__cipher_end(struct write_cipher *c, const char *plai
 /* Frees its members, also after an error. */
 void flow__cipher_fini(struct write_cipher *c);
 
+/* Whether the next function would commit this write as it is. */
+bool flow__has_current_key(struct node *n, const struct bucket *b, const struct write_record *r);
 /* As flow__commit(), but first applies what has changed while the data arrived: a new master key,
  * or a new default encryption. `encrypted` says that this write has encrypted the data.
  * Errors name the object. */
