@@ -34,12 +34,14 @@
 #include "api/s3/front.h"
 #include "api/state.h"
 #include "api/users/certificates.h"
+#include "flow/object/put_page.h"
 
 static const struct api_route *const tables[] = {
         api_routes_objects, api_routes_buckets, api_routes_cluster,  api_routes_daemon,
         api_routes_reverse, api_routes_batch,   api_routes_download, api_routes_sort,
         api_routes_tokens,  api_routes_own,     api_routes_backup,   api_routes_backup_objects, api_routes_etl,
         api_routes_authn,   api_routes_settings, api_routes_replication, api_routes_versions, api_routes_gateways,
+        api_routes_pages,
 };
 
 /* All rows that there are for this request. */
@@ -167,7 +169,7 @@ static struct err *check_role(struct api_req *r, struct str resource)
         if (r->snap->proxy != NULL || r->internal || r->api->is_gateway)
                 return NULL;
         if (str_eq(resource, STR("objects")) || str_eq(resource, STR("ml")) || str_eq(resource, STR("health")) ||
-            str_eq(resource, STR("metrics")))
+            str_eq(resource, STR("metrics")) || (str_eq(resource, STR("pages")) && r->rq->method == HTTP_PUT))
                 return NULL;
         if (str_eq(resource, STR("daemon")))
                 return read ? NULL : err_new(ERR_FORBIDDEN, "t[%s]: /v1/daemon is read-only on the public network",
@@ -211,6 +213,8 @@ static struct err *run(struct api_req *r, const struct api_route *row)
         r->cause = (struct change_cause){ .user = api__asker(r), .address = api__asker_address(r), .request = r->rq->id,
                                           .narrowing = r->grant != NULL ? r->grant->narrowing : 0,
                                           .client = row->needs & NEED_OBJECT ? r->rq : NULL, .map = r->map };
+        if (r->outer != NULL)
+                r->cause.client = r->outer;
         if (r->relayed)
                 (void)str_u64(http_req_header(r->rq, STR("Orlop-Epoch")), &r->cause.sent);
         CAUSE_SCOPE(r->cause);
@@ -223,10 +227,13 @@ static struct err *run(struct api_req *r, const struct api_route *row)
         return e;
 }
 
-/* Whether a PUT that arrives here would be redirected. */
+/* Whether a PUT that arrives here would be redirected. One for a page must also suit it. */
 static bool is_redirected(struct api_req *r)
 {
         const struct cluster_node *target = NULL;
+        if (r->outer != NULL &&
+            !flow_put_suits_page(r->node, r->snap, r->bucket, (uint64_t)r->rq->body_length))
+                return false;
         AUTO_ERR struct err *e = api__target_of(r, &target);
         return e == NULL && r->relay == RELAY_NEVER && target != NULL && !api__is_own(r, target);
 }
@@ -320,7 +327,9 @@ static struct err *dispatch(struct api_req *r, bool locates)
         if (row->needs & NEED_OBJECT) {
                 TRY(check_object(r));
                 TRY(api__rate_check(r));
-                        if (r->relay == RELAY_NEVER)
+                if (r->outer != NULL) /* a relay could not read its body */
+                        r->relay = RELAY_NEVER;
+                if (r->relay == RELAY_NEVER)
                         TRY(api__route_object(r, &done));
                 api__count_asked(r);
         }
@@ -337,6 +346,11 @@ struct err *api__dispatch(struct api_req *r)
         return dispatch(r, false);
 }
 
+struct err *api__locate(struct api_req *r)
+{
+        return dispatch(r, true);
+}
+
 /* Answers a request that asks where a PUT would be redirected (docs/format/redirect.md). False: it
  * is another request. A gateway never redirects a PUT, and would pass this one on. */
 static bool locate_put(struct api_req *r)
@@ -350,7 +364,7 @@ static bool locate_put(struct api_req *r)
                 return false;
         rq->method = HTTP_PUT;
         rq->body_length = length;
-        struct err *e = dispatch(r, true);
+        struct err *e = api__locate(r);
         if (e == NULL && rs->status != 307)
                 api_reply_empty(r, 204);
         else

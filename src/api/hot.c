@@ -466,7 +466,8 @@ static enum pool_class class_of(const struct http_req *rq)
         if (rq->body_length != 0 && rq->body_mem.p == NULL)
                 return POOL_UPLOAD;
         bool data = str_starts(rq->path, STR("/v1/objects/")) || str_starts(rq->path, STR("/v1/ml/")) ||
-                    str_starts(rq->path, STR("/s3/")) || str_starts(rq->path, STR("/hf/"));
+                    str_starts(rq->path, STR("/s3/")) || str_starts(rq->path, STR("/hf/")) ||
+                    str_eq(rq->path, STR("/v1/pages"));
         return data ? POOL_DATA : POOL_CONTROL;
 }
 

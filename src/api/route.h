@@ -56,6 +56,6 @@ extern const struct api_route api_routes_objects[], api_routes_buckets[], api_ro
         api_routes_daemon[], api_routes_reverse[], api_routes_download[], api_routes_sort[],
         api_routes_batch[], api_routes_tokens[], api_routes_own[], api_routes_backup[],
         api_routes_backup_objects[], api_routes_etl[], api_routes_authn[],
-        api_routes_settings[], api_routes_replication[], api_routes_versions[];
+        api_routes_settings[], api_routes_replication[], api_routes_versions[], api_routes_pages[];
 
 #endif

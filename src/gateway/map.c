@@ -164,7 +164,7 @@ void gateway__map_route(struct gateway_map *m, const struct gateway_subject *s, 
         mark->placement = b != NULL ? b->placement.tag : 0;
         if (t == NULL || t->n == 0)
                 return;
-        if (s->kind == SUBJECT_BATCH)
+        if (s->kind == SUBJECT_BATCH || s->kind == SUBJECT_PAGE)
                 route_batch_locked(m, s->target, ret);
         if (b == NULL || object.n == 0 || object.n > OBJECT_NAME_MAX)
                 return;

@@ -75,6 +75,8 @@ struct gateway_subject gateway__subject_of(const struct http_head *h, bool s3_po
 {
         struct str path = h->path, decoded;
         struct gateway_subject s = { .kind = cut_kind(&path, s3_port) };
+        if (s.kind == SUBJECT_OTHER && h->method == HTTP_PUT && str_eq(path, STR("/v1/pages")))
+                s.kind = SUBJECT_PAGE;
         AUTO_ERR struct err *e = str_percent_decode(a, path, false, &decoded);
         if (e != NULL)
                 return s;

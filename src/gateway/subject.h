@@ -5,7 +5,14 @@
 
 #include "net/http_parse.h"
 
-enum subject_kind { SUBJECT_OTHER, SUBJECT_NATIVE, SUBJECT_S3, SUBJECT_HUB, SUBJECT_BATCH };
+enum subject_kind {
+        SUBJECT_OTHER,
+        SUBJECT_NATIVE,
+        SUBJECT_S3,
+        SUBJECT_HUB,
+        SUBJECT_BATCH,
+        SUBJECT_PAGE /* a PUT of many objects */
+};
 
 struct gateway_subject {
         enum subject_kind kind;
@@ -18,7 +25,7 @@ struct gateway_subject {
         uint64_t part;      /* the number of an upload's part, or 0 */
         bool needs_owner;   /* no other holder serves this kind of read */
         bool is_about_part; /* of the object, such as a member, its tags or an upload */
-        struct str target;  /* the ID of the target that a batch names */
+        struct str target;  /* the ID of the target that a batch or a page names */
 };
 
 /* Its texts are borrowed from the head or the arena. */

@@ -111,6 +111,7 @@ RESPONSES: dict[tuple[str, str], Json] = {
     ("HEAD", OBJECT): {"headers": OBJECT_HEADERS},
     ("POST", OBJECT): {"content": ID},
     ("GET", "/v1/ml/moss/{bucket}"): {"content": {"application/x-tar": {}, "multipart/mixed": {}, **BYTES}},
+    **{(method, "/v1/pages"): {"content": {"application/http": {}}} for method in ("POST", "PUT")},
     ("GET", "/v1/buckets"): {"content": as_json(array(ref("Bucket")))},
     ("GET", BUCKET): {"content": as_json(ref("ObjectList"), {"type": ["object", "array"], "description": "Actions other than `list`."}) | ID},
     ("HEAD", BUCKET): {"headers": {"Ais-Bucket-Props": {"content": as_json(ref("BucketProperties"))}}},

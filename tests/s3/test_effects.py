@@ -27,12 +27,14 @@ KEYS = re.findall(r'X\(\w+, "([^"]+)"\)', (SRC / "s3/policy.h").read_text())
 ACTIONS = {"READ": "s3:GetObject", "WRITE": "s3:PutObject", "DELETE": "s3:DeleteObject", "LIST": "s3:ListBucket",
            "READ_VERSIONS": "s3:GetObjectVersion", "DELETE_VERSIONS": "s3:DeleteObjectVersion", "CONFIGURE": "s3:*Bucket*"}
 
-# "@B" stands for the bucket, "@V" for the version of its object "o", and "@U" for an upload to "new".
+# "@B" stands for the bucket, "@V" for the version of its object "o", "@U" for an upload to "new", and "@T" for a target.
 PATHS = {"objects": "/v1/objects/@B/o", "buckets": "/v1/buckets/@B?bck_to=ais/@%23/@B-to/", "ml": "/v1/ml/moss/@B", "orlop": "/v1/orlop",
          "versions": "/v1/versions/@B?object=o&version=@V", "settings": "/v1/settings/@B?name=tags", "replication": "/v1/replication/@B",
-         "replicated": "/v1/replicated/@B", "sort": "/v1/sort", "download": "/v1/download", "PUT objects": "/v1/objects/@B/o?object_to=ais/@%23/@B/new"}
+         "replicated": "/v1/replicated/@B", "pages": "/v1/pages", "PUT pages": "/v1/pages?tid=@T",
+         "sort": "/v1/sort", "download": "/v1/download", "PUT objects": "/v1/objects/@B/o?object_to=ais/@%23/@B/new"}
 SOME = {"objnames": ["o"], "tobck": {"name": "@B-to"}}
 MESSAGES = {
+    "POST pages": (PAGE := "PUT /v1/objects/@B/new HTTP/1.1\r\nHost: page\r\nContent-Length: 0\r\n\r\n"), "PUT pages": PAGE,
     "GET ml": {"in": [{"objname": "o"}]},
     "POST sort": {"input_bck": {"name": "@B"}, "input_extension": ".tar", "input_format": {"template": "in-{0..0}"}, "output_format": "out-{0..0}",
                   "output_shard_size": "1MiB"},
@@ -57,7 +59,7 @@ class Bed(Site):
 
     def fresh(self, headers=None, lock=False):
         self.count += 1
-        self.names = {"@B": f"bucket{self.count}", "@N": f"http://127.0.0.1:{self.port}"}
+        self.names = {"@B": f"bucket{self.count}", "@N": f"http://127.0.0.1:{self.port}", "@T": self.target_id}
         self.must("PUT", "/s3/@B", None, {"x-amz-bucket-object-lock-enabled": str(lock).lower()})
         self.must("PUT", "/s3/@B?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
         self.must("PUT", "/s3/@B/o", "data", headers)
@@ -65,13 +67,13 @@ class Bed(Site):
         self.names["@U"] = re.search("<UploadId>(.*?)<", self.must("POST", "/s3/@B/new?uploads", None, headers))[1]
 
     def fill(self, value):
-        return re.sub("@[BVURN]", lambda m: self.names[m[0]], value if isinstance(value, str) else json.dumps(value))
+        return re.sub("@[BVURNT]", lambda m: self.names[m[0]], value if isinstance(value, str) else json.dumps(value))
 
     def send(self, token, method, path, body=None, headers=None):
         body, headers = body and self.fill(body).encode(), json.loads(self.fill(headers or {}))
         if body:
             headers["Content-MD5"] = base64.b64encode(hashlib.md5(body).digest()).decode()
-        return self.ask(token, method, self.fill(path), body, **headers)
+        return self.ask(token, method, self.fill(path), body, self.target_port if "@T" in path else None, **headers)
 
     def must(self, *request):
         status, body = self.send(self.root, *request)
@@ -84,7 +86,7 @@ class Bed(Site):
 
     def refused(self, request, token=None):
         status, self.said = self.send(token or self.boss, *request)
-        return status == 403 or b"<Code>AccessDenied" in self.said
+        return status == 403 or b"<Code>AccessDenied" in self.said or self.said.startswith(b"HTTP/1.1 403 ")
 
 
 @pytest.fixture(scope="module")
@@ -94,6 +96,8 @@ def bed(tmp_path_factory, options):
     with Cluster(1, 2, args=[*options, "--etl", folder / "etl.json"], faults=False) as c:
         c.rebalanced()
         made = Bed(c.proxies[0].port, folder=folder).close()
+        made.target_port = c.targets[0].port
+        made.target_id = next(m["target"] for m in json.loads(made.ask(made.root, "GET", "/v1/orlop/cluster")[1])["members"] if m["url"].endswith(f":{made.target_port}"))
         made.boss = made.user("boss", "--admin")
         made.power = made.user("power", "--policy", made.file(policy(says("Allow", "s3:*", "*"))))
         made.orlop("s3", "kms", "add", "team")

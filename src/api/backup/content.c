@@ -129,9 +129,11 @@ static struct err *begin(struct writing *v)
                 JSON_FIELD(struct record, "custom", JSON_F_OBJECT, custom),
         };
         struct api_req *r = v->r;
-        struct flow_put_options o = {
-                .size = -1, .skip_vc = true, .custom_replace = true, .has_custom = true
-        };
+        struct flow_put_options o = { .size = -1,
+                                      .skip_vc = true,
+                                      .custom_replace = true,
+                                      .has_custom = true,
+                                      .in_memory = r->in_memory };
         AUTO_JSON json_t *doc = NULL;
         bool absent;
         TRY(api_param_bool(r, "absent", &absent));
@@ -175,6 +177,7 @@ static struct err *take(void *arg, const void *p, size_t n)
                 if (end < 0)
                         return NULL;
                 TRY(begin(v));
+                v->r->put = v->put;
                 rest = str_skip(rest, (size_t)end + 1);
         }
         return rest.n > 0 && v->put != NULL ? flow_put_write(v->put, rest.p, rest.n) : NULL;

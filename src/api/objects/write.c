@@ -45,7 +45,8 @@ static struct err *put_end(struct api_req *r, void *arg, struct err *e)
 
 static struct err *put_object(struct api_req *r)
 {
-        struct flow_put_options o = { .size = r->rq->body_length, .streams = true, .anywhere = r->relay != RELAY_NEVER };
+        struct flow_put_options o = { .size = r->rq->body_length, .streams = true, .anywhere = r->relay != RELAY_NEVER,
+                                      .in_memory = r->in_memory };
         TRY(api__checksum_headers(r, &o.verify, &o.verify_type, &o.verify_value));
         TRY(api__custom_headers(r, &o.has_custom, &o.custom));
         TRY(api_param_bool(r, "skip_vc", &o.skip_vc));
@@ -56,6 +57,7 @@ static struct err *put_object(struct api_req *r)
         o.skip_vc |= api__is_conditional(r->rq->head); /* of two writers with the same data, only one may succeed */
         struct flow_put *put;
         TRY(flow_put_begin(r->node, r->bucket, r->object, &o, &put));
+        r->put = put;
         http_req_borrow(r->rq, flow_put_lend, put);
         return api__body_take(r, take, put_end, put);
 }
@@ -146,6 +148,8 @@ struct err *api__object_put_permit(struct api_req *r)
 {
         struct bck to;
         struct str name;
+        if (r->outer != NULL && kind_of(r) != PUT_CONTENT && kind_of(r) != PUT_RESTORE)
+                return err_new(ERR_INVALID, "a page can only store whole objects");
         switch (kind_of(r)) {
         case PUT_RESTORE:
                 return api_permit(r, &r->bck, ACCESS_ADMIN);

@@ -81,6 +81,11 @@ struct audit {
 
 /* ---- on a loop ---- */
 
+bool audit_is_required(const struct audit *a)
+{
+        return a->required;
+}
+
 /* What is under way finds room in the other half. */
 bool audit_is_ready(const struct audit *a, const struct ring *r)
 {

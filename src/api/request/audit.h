@@ -24,6 +24,8 @@ struct cluster;
 void audit_name_people(struct audit *a, struct cluster *c);
 /* Null is fine. */
 void audit_close(struct audit *a);
+/* Whether no line may be dropped. */
+bool audit_is_required(const struct audit *a);
 /* Whether a request that begins now will have its line; always, unless lines are required. On the loop of this ring. */
 bool audit_is_ready(const struct audit *a, const struct ring *r);
 /* Notes a request that is over, from this address. On its loop. */

@@ -52,7 +52,7 @@ static struct err *take(void *arg, const void *p, size_t n)
 {
         struct api_req *r = arg;
         r->taken_bytes += n;
-        if (!r->admitted && r->taken_bytes > FEW && r->rq->body_mem.p == NULL)
+        if (!r->admitted && r->taken_bytes > FEW && r->rq->body_mem.p == NULL && r->outer == NULL)
                 TRY(admit(r));
         return r->take(r->take_arg, p, n);
 }
@@ -71,16 +71,18 @@ static void end(void *arg, struct err *e)
         api__core_finish(r, api__core_outcome(r, e));
 }
 
+const struct http_sink api__body_sink = { take, end };
+
 struct err *api__body_take(struct api_req *r, sink_fn *fn,
                            struct err *(*taken)(struct api_req *r, void *arg, struct err *e), void *arg)
 {
-        static const struct http_sink sink = { take, end };
         if (r->at_once)
                 return taken(r, arg, api__body_each(r, fn, arg));
         r->take = fn;
         r->taken = taken;
         r->take_arg = arg;
-        http_req_receive(r->rq, &sink, r);
+        if (r->outer == NULL)
+                http_req_receive(r->rq, &api__body_sink, r);
         return NULL;
 }
 
@@ -90,7 +92,8 @@ static size_t message_length(const struct http_req *rq)
 {
         /* "/ais/BUCKET/OBJECT" is for contents alone */
         bool own = str_starts(rq->path, STR("/v1/"));
-        if (rq->method == HTTP_PUT && (!own || str_starts(rq->path, STR("/v1/objects/"))))
+        if (rq->method == HTTP_PUT && (!own || str_starts(rq->path, STR("/v1/objects/")) ||
+                                       str_eq(rq->path, STR("/v1/pages"))))
                 return 0;
         bool names = str_starts(rq->path, STR("/v1/buckets")) ||
                      str_starts(rq->path, STR("/v1/ml/")) || str_starts(rq->path, STR("/v1/orlop"));

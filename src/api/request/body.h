@@ -16,6 +16,8 @@ MUST_CHECK struct err *api__body_each(struct api_req *r,
 MUST_CHECK struct err *
 api__body_take(struct api_req *r, sink_fn *take,
                struct err *(*end)(struct api_req *r, void *arg, struct err *e), void *arg);
+/* Takes the body after that call. Its argument is the request. A page calls it for its own requests. */
+extern const struct http_sink api__body_sink;
 /* A message that may come slowly is received before a worker is taken, if there is memory for it:
  * else OVERLOAD. Contents are left alone. */
 MUST_CHECK struct err *api__hot_message(struct api *a, struct http_req *rq);

@@ -77,7 +77,8 @@ static void tell_bucket(const struct api_req *r, uint64_t known)
 void api__tell_placement(const struct api_req *r)
 {
         struct gateway_mark mark;
-        bool is_batch = r->nitems > 0 && str_eq(r->items[0], STR("ml"));
+        bool is_batch = r->nitems > 0 &&
+                        (str_eq(r->items[0], STR("ml")) || str_eq(r->items[0], STR("pages")));
         bool was_permitted = r->judged && r->rs->status < 400 && r->rq->method != HTTP_OPTIONS;
         if (r->internal || !was_permitted ||
             (!is_batch && (r->bucket == NULL || r->object.n == 0)) ||

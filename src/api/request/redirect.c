@@ -10,6 +10,7 @@
 
 #include "api/request/address.h"
 #include "api/request/author.h"
+#include "api/request/placement.h"
 #include "api/request/redirect_sign.h"
 #include "api/request/request.h"
 #include "api/request/tokens.h"
@@ -330,6 +331,8 @@ static struct err *describe(struct api_req *r, const struct cluster_node *owner,
                               .hops = hops + 1,
                               .may = api__route_may(r),
                               .user = api__asker(r) };
+        if (r->outer != NULL && api__is_forwarded(r->rq)) /* the page returns to the gateway */
+                d.node = NULL;
         if (must_rewrite(r) || !str_starts(r->rq->path, STR("/v1/objects/")))
                 TRY(rewrite(r, &d));
         *ret = d;

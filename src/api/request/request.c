@@ -350,7 +350,8 @@ static void describe(struct api_req *r)
 void api__request_end(struct api_req *r)
 {
         describe(r);
-        api__tell_placement(r);
+        if (r->outer == NULL)
+                api__tell_placement(r);
         json_decref(r->env.doc);
         r->env.doc = NULL;
         auth_grant_unref(r->grant);
@@ -408,6 +409,20 @@ static bool may_close_early(const struct http_req *rq, const struct http_resp *r
                http_req_header(rq, STR("Orlop-Parallel")).p != NULL;
 }
 
+static void count_parts(struct traffic_loop *l, const struct http_req *outer,
+                        const struct api_part *part, bool complete)
+{
+        static const struct http_head head = { .method = HTTP_PUT, .method_text = { "PUT", 3 } };
+        struct http_req rq = *outer;
+        rq.head = &head;
+        rq.method = HTTP_PUT;
+        for (; part != NULL; part = part->next) {
+                rq.about = part->about;
+                rq.body_length = part->length;
+                traffic_count(l, &rq, part->status, 0, complete);
+        }
+}
+
 void api__core_sent(void *ctx, struct http_req *rq, struct http_resp *rs, uint64_t bytes,
                     bool complete)
 {
@@ -417,7 +432,11 @@ void api__core_sent(void *ctx, struct http_req *rq, struct http_resp *rs, uint64
                 rates_charge(api->rates, rq->about.charge, rq->about.ncharge,
                              bytes + rq->about.received +
                                      (uint64_t)MAX(rq->body_length, (int64_t)0));
-        traffic_count(l != NULL ? l->traffic : NULL, rq, rs->status, bytes, complete);
+        struct traffic_loop *traffic = l != NULL ? l->traffic : NULL;
+        if (UNLIKELY(rs->user != NULL))
+                count_parts(traffic, rq, rs->user, complete);
+        if (LIKELY(rs->user == NULL || rs->status != 200))
+                traffic_count(traffic, rq, rs->status, bytes, complete);
         if (!complete && rq->method == HTTP_GET && !may_close_early(rq, rs))
                 stat_add(&api->node->stats, STAT_ERR_HTTP_WRITE_N, 1);
 }

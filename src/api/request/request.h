@@ -102,6 +102,17 @@ struct api_req {
         bool admitted; /* the upload counts (body.c) */
         /* its answer is made when its handler returns: no body is taken as it comes */
         bool at_once;
+        /* Of a PUT in a page (page_routes.c): */
+        const struct http_req *outer; /* the request that carries the page; null: there is none */
+        bool in_memory;               /* memory is reserved for its data */
+        struct flow_put *put;         /* the write that the handler has begun */
+};
+/* A finished request of a page. The page's http_resp.user has the first, and on_sent counts them in its place. */
+struct api_part {
+        struct api_part *next;
+        struct http_subject about;
+        int status;
+        int64_t length;
 };
 typedef struct err *api_handler_fn(struct api_req *r);
 
