@@ -9,6 +9,7 @@
 #include "cli/guard.h"
 #include "cli/output.h"
 #include "cli/priv.h"
+#include "cli/upload_pages.h"
 #include "client/folder.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -60,6 +61,7 @@ struct upload {
         struct cli *cli;
         struct cli_work work;
         struct cli_put_how how;
+        struct cli_uploads files;
         struct cli_uri to;
         const char *prefix; /* of the objects of this source */
         struct transfer t;
@@ -72,25 +74,29 @@ static bool is_unchanged(const char *path, const struct stat *before)
                now.st_mtim.tv_sec == before->st_mtim.tv_sec && now.st_mtim.tv_nsec == before->st_mtim.tv_nsec;
 }
 
+static int remove_uploaded(struct cli_work *w, const char *path, const struct stat *before, int code)
+{
+        const struct upload *u = w->arg;
+        if (code || !u->t.remove)
+                return code;
+        if (!before || !is_unchanged(path, before)) {
+                cli__error("%s was not deleted, because it changed during the upload", path);
+                return count_removal(w, CLI_FAILED);
+        }
+        if (unlink(path) != 0) {
+                cli__error("%s is stored but could not be removed", path);
+                return count_removal(w, CLI_FAILED);
+        }
+        return CLI_OK;
+}
+
 static int upload_item(struct cli_work *w, struct cli_item *item)
 {
         struct upload *u = w->arg;
         if (item->shared)
                 return cli__put_part(w, item);
-        if (cli__interrupted())
-                return CLI_INTERRUPTED;
-        struct stat before;
-        bool known = u->t.remove && stat(item->from, &before) == 0;
-        int code = cli__put_file(w, &u->how, item->from, &u->to.bucket, item->to);
-        if (!code && u->t.remove && !(known && is_unchanged(item->from, &before))) {
-                cli__error("%s was not deleted, because it changed during the upload", item->from);
-                return count_removal(w, CLI_FAILED);
-        }
-        if (!code && u->t.remove && unlink(item->from) != 0) {
-                cli__error("%s is stored but could not be removed", item->from);
-                return count_removal(w, CLI_FAILED);
-        }
-        return code;
+        return cli__interrupted() ? CLI_INTERRUPTED
+                                  : cli__uploads_add(&u->files, item->from, item->to, item->size);
 }
 
 /* Queues one file, in parts when it is large. */
@@ -198,12 +204,14 @@ static int upload(struct cli *c, const struct cli_args *a, bool remove)
         e = cli__work_start(&u->work, c, a, jobs, upload_item, u);
         if (e)
                 return cli__fail_err(e);
+        cli__uploads_begin(&u->files, &u->work, &u->how, &u->to.bucket, remove_uploaded);
         for (unsigned i = 0; i < n && !cli__interrupted(); i++) {
                 int none = CLI_OK;
                 code = upload_source(u, a->pos[i], cli_has(a, "recursive"));
                 if (code)
                         atomic_compare_exchange_strong(&u->work.worst, &none, code);
         }
+        cli__uploads_end(&u->files, jobs);
         code = cli__work_finish(&u->work);
         if (atomic_load(&u->work.progress.done) || atomic_load(&u->work.progress.failed) || !code)
                 cli__work_summary(&u->work, c->command);

@@ -153,17 +153,19 @@ void cli__progress_end(struct cli_progress *p);
 
 /* ---- work.c: many operations by N threads ---- */
 
+struct cli_work;
+struct cli_item;
+/* Handles one item; returns an exit code. It has printed what went wrong. Any worker. */
+typedef int cli_work_fn(struct cli_work *w, struct cli_item *item);
 struct cli_item {
         struct cli_item *next;
+        cli_work_fn *fn; /* null: that of the work */
         char *from, *to; /* heap; either may be null */
         uint64_t size;
         int64_t offset;
         unsigned number; /* of a part */
         void *shared;    /* what the parts of one file share */
 };
-struct cli_work;
-/* Handles one item; returns an exit code. It has printed what went wrong. Any worker. */
-typedef int cli_work_fn(struct cli_work *w, struct cli_item *item);
 struct cli_work {
         const struct cli *cli;
         cli_work_fn *fn;
@@ -180,6 +182,10 @@ MUST_CHECK struct err *cli__work_start(struct cli_work *w, const struct cli *c, 
                                        void *arg);
 /* Hands over a copy of the item's values (from and to are duplicated); waits while the queue is full. False when interrupted or out of memory. */
 bool cli__work_add(struct cli_work *w, const struct cli_item *item);
+/* The same, but the item is taken next, and the call never waits. Any thread. False: out of memory. */
+bool cli__work_add_first(struct cli_work *w, const struct cli_item *item);
+/* Waits until no item is queued or in progress. */
+void cli__work_wait(struct cli_work *w);
 /* Waits for all, ends the threads, clears the progress line. Returns the exit code of the whole. */
 int cli__work_finish(struct cli_work *w);
 /* Counts one finished operation. Any worker. */

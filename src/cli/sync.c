@@ -16,6 +16,7 @@
 #include "cli/guard.h"
 #include "cli/multipart_etag.h"
 #include "cli/priv.h"
+#include "cli/upload_pages.h"
 #include "os/clock.h"
 #include "os/file.h"
 
@@ -49,6 +50,7 @@ struct sync {
         struct cli *cli;
         struct cli_work work;
         struct cli_put_how how;
+        struct cli_uploads files;
         struct side from, to;
         json_t *planned; /* see cli__plan_path() */
         atomic_uint_fast64_t copied, same, removed, failed;
@@ -385,20 +387,41 @@ static int copy_object(struct sync *s, const char *from, const char *to, uint64_
         return code;
 }
 
+static int count_failure(struct sync *s, int code)
+{
+        if (code != CLI_OK && code != CLI_PARTIAL && code != CLI_INTERRUPTED)
+                atomic_fetch_add(&s->failed, 1);
+        return code;
+}
+
+static int count_copy(struct sync *s, int code)
+{
+        if (!code || code == CLI_PARTIAL) /* without its tags or lock */
+                atomic_fetch_add(&s->copied, 1);
+        return count_failure(s, code);
+}
+
+static int count_upload(struct cli_work *w, const char *path, const struct stat *before, int code)
+{
+        (void)path, (void)before;
+        return count_copy(w->arg, code);
+}
+
 static int copy(struct sync *s, const struct thing *t)
 {
         const char *name = t->name;
         AUTO_FREE char *from = s->from.local ? place_of(&s->from, name) : cli__join(s->from.at.object, t->object ? t->object : name);
         AUTO_FREE char *to = s->to.local ? place_of(&s->to, name) : cli__join(s->to.at.object, name);
         if (!from || !to)
-                return cli__fail_err(err_static(ERR_NO_MEMORY));
+                return count_failure(s, cli__fail_err(err_static(ERR_NO_MEMORY)));
+        if (s->from.local)
+                return cli__uploads_add(&s->files, from, to, t->size);
         if (s->to.local && is_folder(t)) {
                 struct err *e = file_mkdir_all(to, 0777);
-                return e ? cli__fail_err(e) : CLI_OK;
+                return count_copy(s, e ? cli__fail_err(e) : CLI_OK);
         }
-        return s->from.local ? cli__put_file(&s->work, &s->how, from, &s->to.at.bucket, to) :
-               s->to.local   ? cli__get_file(&s->work, NULL, &s->from.at.bucket, from, to) :
-                               copy_object(s, from, to, t->size);
+        return count_copy(s, s->to.local ? cli__get_file(&s->work, NULL, &s->from.at.bucket, from, to)
+                                         : copy_object(s, from, to, t->size));
 }
 
 /* item: a name that the source has; number: its place among the destination's things, and one. */
@@ -416,20 +439,15 @@ static int copy_if_different(struct cli_work *w, struct cli_item *item)
         size_t unseen = unseen_part(&s->to, from->name);
         int code = unseen > 0 && from->name[unseen] ? check_unseen(s, from) : -1;
         if (code >= 0)
-                return code;
-        code = CLI_OK;
-        if (s->cli->dry) {
-                AUTO_FREE char *a = place_of(&s->from, from->object ? from->object : from->name), *b = place_of(&s->to, from->name);
-                if (b && s->to.local && !cli__plan_path(s->planned, b))
-                        return CLI_FAILED;
-                cli__would(s->cli, "copy", a ? a : "", b ? b : "");
-                atomic_fetch_add(&s->work.progress.bytes, from->size);
-        } else {
-                code = copy(s, from);
-        }
-        if (!code || code == CLI_PARTIAL) /* without its tags or lock */
-                atomic_fetch_add(&s->copied, 1);
-        return code;
+                return count_failure(s, code);
+        if (!s->cli->dry)
+                return copy(s, from);
+        AUTO_FREE char *a = place_of(&s->from, from->object ? from->object : from->name), *b = place_of(&s->to, from->name);
+        if (b && s->to.local && !cli__plan_path(s->planned, b))
+                return count_failure(s, CLI_FAILED);
+        cli__would(s->cli, "copy", a ? a : "", b ? b : "");
+        atomic_fetch_add(&s->work.progress.bytes, from->size);
+        return count_copy(s, CLI_OK);
 }
 
 /* Directories that are empty now go too, as they would not be there in a bucket. */
@@ -465,18 +483,6 @@ static int remove_thing(struct cli_work *w, struct cli_item *item)
         }
         atomic_fetch_add(&s->removed, 1);
         return CLI_OK;
-}
-
-static int count_failure(struct sync *s, int code)
-{
-        if (code != CLI_OK && code != CLI_PARTIAL && code != CLI_INTERRUPTED)
-                atomic_fetch_add(&s->failed, 1);
-        return code;
-}
-
-static int sync_item(struct cli_work *w, struct cli_item *item)
-{
-        return count_failure(w->arg, copy_if_different(w, item));
 }
 
 static int remove_item(struct cli_work *w, struct cli_item *item)
@@ -533,7 +539,9 @@ static int run_phase(struct sync *s, const struct cli_args *a, unsigned jobs, cl
         struct err *e = cli__work_start(&s->work, s->cli, a, s->cli->dry ? 1 : jobs, fn, s);
         if (e)
                 return cli__fail_err(e);
+        cli__uploads_begin(&s->files, &s->work, &s->how, &s->to.at.bucket, count_upload);
         queue(s);
+        cli__uploads_end(&s->files, jobs);
         return cli__work_finish(&s->work);
 }
 
@@ -624,7 +632,7 @@ static int sync_sides(struct sync *s, const struct cli_args *a, unsigned jobs)
                         return CLI_FAILED;
         }
         s->check_from = spread_from(s);
-        int copies = run_phase(s, a, jobs, sync_item, queue_copies);
+        int copies = run_phase(s, a, jobs, copy_if_different, queue_copies);
         uint64_t bytes = atomic_load(&s->work.progress.bytes);
         code = copies ? copies : whole ? CLI_OK : CLI_PARTIAL;
         if (remove && code)

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/content_type.h"
-#include "cli/priv.h"
+#include "cli/upload_pages.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "s3/target.h"
@@ -98,6 +98,20 @@ static const char *const *metadata_of(const struct cli_put_how *how, const char 
         m->list[n] = m->type;
         m->list[n + 1] = NULL;
         return m->list;
+}
+
+bool cli__put_custom(const struct cli_put_how *how, const char *object, struct arena *a,
+                     const char *const **ret)
+{
+        struct metadata *m = arena_alloc(a, sizeof(*m));
+        if (m)
+                *ret = metadata_of(how, object, m);
+        return m != NULL;
+}
+
+const char *cli__put_cksum(const struct cli_put_how *how)
+{
+        return how->cksum ? how->cksum : DEFAULT_CKSUM;
 }
 
 int cli__put_metadata(const struct cli *c, const struct cli_put_how *how, const struct orlop_bucket *b, const char *object)
@@ -225,7 +239,7 @@ static int put_small(struct cli_work *w, const struct cli_put_how *how, int fd, 
         struct orlop_source source = orlop_source_memory(&m);
         struct metadata metadata;
         struct orlop_put_options o = { .custom = metadata_of(how, object, &metadata) };
-        const char *type = how->cksum ? how->cksum : DEFAULT_CKSUM;
+        const char *type = cli__put_cksum(how);
         struct orlop_cksum *c = orlop_cksum_new(type);
         if (c) {
                 orlop_cksum_update(c, content, got);
@@ -307,7 +321,7 @@ int cli__put_file(struct cli_work *w, const struct cli_put_how *how, const char 
 int cli__put_stdin(struct cli_work *w, const struct cli_put_how *how, const struct orlop_bucket *b, const char *object)
 {
         char hex[132] = "";
-        struct fd_source s = { .work = w, .fd = STDIN_FILENO, .offset = -1, .length = -1, .type = how->cksum ? how->cksum : DEFAULT_CKSUM };
+        struct fd_source s = { .work = w, .fd = STDIN_FILENO, .offset = -1, .length = -1, .type = cli__put_cksum(how) };
         s.cksum = orlop_cksum_new(s.type);
         struct orlop_source source = { -1, source_read, NULL, &s };
         struct metadata metadata;

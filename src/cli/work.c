@@ -62,7 +62,7 @@ static void worker(void *arg)
                 }
                 mutex_unlock(&p->lock);
                 /* Interrupted: the function still runs for items that share state, and sees the flag itself. */
-                note_exit(p->work, p->work->fn(p->work, item));
+                note_exit(p->work, (item->fn ? item->fn : p->work->fn)(p->work, item));
                 item_free(item);
                 mutex_lock(&p->lock);
                 p->busy--;
@@ -134,15 +134,38 @@ static struct cli_item *item_copy(const struct cli_item *from)
         return item;
 }
 
-bool cli__work_add(struct cli_work *w, const struct cli_item *from)
+static struct cli_item *copy_or_fail(struct cli_work *w, const struct cli_item *from)
 {
-        struct cli_pool *p = w->pool;
         struct cli_item *item = item_copy(from);
         if (!item) {
                 cli__error("out of memory");
                 note_exit(w, CLI_FAILED);
-                return false;
         }
+        return item;
+}
+
+bool cli__work_add_first(struct cli_work *w, const struct cli_item *from)
+{
+        struct cli_pool *p = w->pool;
+        struct cli_item *item = copy_or_fail(w, from);
+        if (!item)
+                return false;
+        LOCK_SCOPE(&p->lock);
+        if (!p->first)
+                p->last = &item->next;
+        item->next = p->first;
+        p->first = item;
+        p->queued++;
+        cond_signal(&p->wake);
+        return true;
+}
+
+bool cli__work_add(struct cli_work *w, const struct cli_item *from)
+{
+        struct cli_pool *p = w->pool;
+        struct cli_item *item = copy_or_fail(w, from);
+        if (!item)
+                return false;
         mutex_lock(&p->lock);
         while (p->queued >= QUEUE_MAX && !cli__interrupted())
                 wait_locked(w);
@@ -161,7 +184,7 @@ bool cli__work_add(struct cli_work *w, const struct cli_item *from)
         return ok;
 }
 
-int cli__work_finish(struct cli_work *w)
+void cli__work_wait(struct cli_work *w)
 {
         struct cli_pool *p = w->pool;
         atomic_store(&w->progress.scanning, false);
@@ -169,7 +192,12 @@ int cli__work_finish(struct cli_work *w)
         while (p->queued || p->busy)
                 wait_locked(w);
         mutex_unlock(&p->lock);
-        pool_end(p);
+}
+
+int cli__work_finish(struct cli_work *w)
+{
+        cli__work_wait(w);
+        pool_end(w->pool);
         w->pool = NULL;
         cli__progress_end(&w->progress);
         if (cli__interrupted()) {

@@ -337,6 +337,37 @@ enum orlop_code orlop_promote(struct orlop *h, const struct orlop_bucket *b, con
 
 /* ---- many objects at once ---- */
 
+#define ORLOP_PAGED_MAX ((size_t)1 << 20) /* a larger object gains nothing from a page */
+enum orlop_paged {
+        ORLOP_PAGED_LEFT_OUT, /* nothing has happened: store it with orlop_put() */
+        ORLOP_PAGED_UNKNOWN,  /* the same, but it may be stored already, as after a lost response */
+        ORLOP_PAGED_STORED,
+        ORLOP_PAGED_REFUSED, /* as orlop_put() would have been */
+};
+struct orlop_paged_put {
+        const char *object;
+        size_t size;
+        const char *cksum_type;    /* null, or a checksum to compute, which the server verifies */
+        const char *const *custom; /* as in orlop_put_options */
+        const char *query;         /* null, or encoded parameters in place of those of orlop_put() */
+        void *arg;                 /* the caller's */
+        enum orlop_paged result;   /* out */
+};
+struct orlop_paged_calls {
+        /* Writes the object's `size` bytes to p. Returning false leaves the object out. */
+        bool (*read)(const struct orlop_paged_put *put, void *p);
+        /* Gets the reason of each refusal. May be null. */
+        void (*refused)(const struct orlop_paged_put *put, const struct orlop_error *error);
+};
+/* A first attempt to store objects with different names, in any order, with one request for up to 128 of them. That costs
+ * the cluster much less than orlop_put(). Nothing is repeated: the caller stores the objects that are LEFT_OUT or UNKNOWN.
+ * The requests follow each other, so several threads should each pass orlop_paged_share() objects. */
+void orlop_put_paged(struct orlop *h, const struct orlop_bucket *b, struct orlop_paged_put *puts,
+                     size_t n, const struct orlop_paged_calls *calls);
+/* How many objects to pass to one call, if so many are waiting, with so many bytes in all. A result below n also says that
+ * enough objects are waiting. `threads` is the number of threads that are free to share them. */
+size_t orlop_paged_share(size_t n, uint64_t bytes, unsigned threads);
+
 struct orlop_item {
         const char *object;
         const char *member;     /* a path in it, when it is an archive; or null */

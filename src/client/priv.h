@@ -45,6 +45,7 @@ struct orlop {
         atomic_bool redirects; /* a body was redirected or refused: ask before sending the next ones */
         atomic_bool locates;   /* send.c: a body was redirected to another node */
         _Atomic int64_t no_locating_until_ns; /* send.c: the endpoint cannot locate a PUT */
+        _Atomic int64_t no_pages_until_ns;    /* pages.c: one has failed */
         _Atomic int64_t unsplit_until_ns;  /* batch_get.c: a rate limit has refused a part */
         _Atomic int64_t no_plans_until_ns; /* get.c: a target with a slice could not be reached */
         atomic_bool has_reached_others;  /* send.c: a request has reached another node than its endpoint */
@@ -340,6 +341,9 @@ void client__uname(struct buf *b, const struct orlop_bucket *bck, const char *ob
 
 /* ---- send.c ---- */
 
+/* One attempt at the node with this "http://host:port", or at the endpoint if that is empty. Errors as below. */
+enum orlop_code client__send_at(struct orlop *h, struct str node, struct client_request *rq,
+                                struct http_reply **ret, struct orlop_error *error);
 /* Sends, follows redirects, fails over and retries; the head of the final answer. Status 400 and above are errors. */
 enum orlop_code client__send(struct orlop *h, struct client_request *rq, struct http_reply **ret, struct orlop_error *ret_error);
 /* As client__send; the whole body (at most 256 MiB) goes into b, which may be null to drop it. Returns headers by *ret_reply if not null. */

@@ -430,6 +430,28 @@ static enum orlop_code send_to(struct orlop *h, const struct endpoint *x, char *
         return ORLOP_OK;
 }
 
+enum orlop_code client__send_at(struct orlop *h, struct str node, struct client_request *rq,
+                                struct http_reply **ret, struct orlop_error *error)
+{
+        const struct endpoint *x = client__endpoint(h->endpoints);
+        AUTO_BUF struct buf target = BUF_INIT;
+        struct hop hop = { .at = x->at, .endpoint = x };
+        struct http_reply *r = NULL;
+        struct err *e = node.n > 0 ? http_endpoint_parse(node, &hop.at) : NULL;
+        buf_adds(&target, hop.at.base);
+        buf_adds(&target, buf_str(&rq->target));
+        hop.target = buf_str(&target);
+        e = err_first(e, buf_err(&target));
+        if (!e)
+                e = send_once(h, rq, &hop, &(struct feed){ .source = rq->source }, &r);
+        if (e)
+                return client__error_of(error, e);
+        if (http_reply_status(r) >= 300)
+                return fail_reply(h, rq, r, error);
+        *ret = r;
+        return ORLOP_OK;
+}
+
 /* Notes a response from an endpoint, and reads the cluster map when that is due. OK or CANCELLED. */
 static enum orlop_code discover(struct orlop *h, const struct endpoint *x)
 {

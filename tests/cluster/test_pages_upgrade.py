@@ -11,7 +11,7 @@ from lib.releases import PREVIOUS, released
 from test_pages import SMALL, contents, files, fill, start_promote
 from test_samples import samples
 
-PICTURES = samples(60, 70_000)
+PICTURES = samples(30, 70_000)
 
 
 @pytest.mark.parametrize("upgraded", [1, 2])
@@ -29,8 +29,11 @@ def test_jobs_beside_the_previous_release(upgraded: int) -> None:
             c.rebalanced()
         for bucket in "promoted", "copied", "deleted", "pictures":
             fill(c, bucket, {})
-        with files(PICTURES) as folder:  # The endpoint has the previous release.
-            subprocess.run([pathlib.Path(BINARY).with_name("orlop"), "--endpoint", c.members[2].node.url, "put", "-r", folder, "ais://pictures/"], check=True)
+        for member, refusal in (c.members[2], 400), (c.members[0], 501):  # the previous release, and its feature level
+            with member.wire() as w, files(PICTURES) as folder:
+                page = b"PUT /v1/objects/pictures/page HTTP/1.1\r\nHost: page\r\nContent-Length: 0\r\n\r\n"
+                assert [w.request(method, "/v1/pages", page)[0] for method in ("POST", "PUT")] == [refusal] * 2
+                subprocess.run([pathlib.Path(BINARY).with_name("orlop"), "--endpoint", member.node.url, "put", "-r", folder, f"ais://pictures/{refusal}/"], check=True)
         assert pages.wait(c, pages.start_copy(c, "pictures", "copied-pictures")) == ""
         with files(SMALL) as folder:
             assert pages.wait(c, start_promote(c, "promoted", folder)) == ""
@@ -45,5 +48,5 @@ def test_jobs_beside_the_previous_release(upgraded: int) -> None:
         c.settle()
         assert contents(c, "promoted") == dict(list(SMALL.items())[1000:])
         assert contents(c, "copied") == SMALL
-        assert contents(c, "copied-pictures") == PICTURES
+        assert contents(c, "copied-pictures") == {f"{folder}/{name}": data for folder in (400, 501) for name, data in PICTURES.items()}
         assert contents(c, "deleted") == {}

@@ -40,7 +40,10 @@ def locate(w, bucket: str, name: str, length: int = 5) -> tuple[int, str]:
 
 
 def test_uploads_keep_their_connections(admin, folder_user, bucket, tmp_path):
-    """Each worker needs a connection to each node, and loses one before it has seen a redirect."""
+    """Each worker needs a connection to each node, and loses one before it has seen a redirect. A mirror takes no pages."""
+    with admin.wire() as w:
+        w.expect(w.create_bucket(bucket := f"{bucket}-mirror", {"redundancy": "1", "mirror": {"enabled": True, "copies": 2}}))
+    admin.give_folder(folder_user, bucket)
     objects, workers, nodes = samples(90), 4, len(admin.cluster.members)
     before = [total(admin, name) for name in ("ais_proxy_put_count", "orlop_http_connections_accepted_total")]
     folder_user.orlop("put", "-r", "-j", workers, write(tmp_path, objects), f"ais://{bucket}/team/")

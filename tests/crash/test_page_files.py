@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from lib import loopfs, pages
+from lib.accounts import admin_of
 from lib.cluster import Member
 from lib.orlop import Cluster, until
 
@@ -123,17 +124,23 @@ def test_few_syncs_make_all_copies_durable(c: Machines) -> None:
     flushes = (c.flushes(c.members) - before[0]) / (2 * len(OBJECTS))
     tasks = (pages.metric(c.members, "worker_tasks_total") - before[1]) / (2 * len(OBJECTS))
     print(f"{flushes:.2f} flushes and {tasks:.2f} tasks for each object")
+    c.create("uploaded")
+    before_upload = c.flushes(c.members)
+    with pages.files(OBJECTS) as folder:
+        admin_of(c).orlop("put", "-r", folder, "ais://uploaded/")
+    upload_flushes = (c.flushes(c.members) - before_upload) / len(OBJECTS)
+    print(f"{upload_flushes:.2f} flushes for each uploaded object")
     assert c.promote("few", FEW) == ""
 
     c.cut_power(c.members)
-    expected = sorted(data for data in [*OBJECTS.values(), *OBJECTS.values(), *FEW.values()] if len(data) > 32768)
+    expected = sorted(data for data in [*list(OBJECTS.values()) * 3, *FEW.values()] if len(data) > 32768)
     for member in c.members:  # before a repair can hide a loss
         files = sorted(c.files_of(member))
         assert len(files) == len(expected) and all(map(bytes.startswith, files, expected)), member.name
     c.start_all()
-    for bucket, objects in ("promoted", OBJECTS), ("copied", OBJECTS), ("few", FEW):
+    for bucket, objects in ("promoted", OBJECTS), ("copied", OBJECTS), ("uploaded", OBJECTS), ("few", FEW):
         c.check(bucket, objects)
-    assert flushes < 2 and tasks < 1.5
+    assert max(flushes, upload_flushes) < 2 and tasks < 1.5
 
 
 def test_the_descriptions_of_versions_share_their_syncs(c: Machines) -> None:

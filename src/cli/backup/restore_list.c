@@ -8,6 +8,8 @@
 #include "os/backoff.h"
 
 #define TRIES 6u     /* at a cluster that does not answer, some 20 s */
+#define WAITING_MAX 512u
+#define WAITING_BYTES ((size_t)8 << 20) /* of each worker's objects for pages */
 #define TOLD_MAX 20u /* names of objects that stay as they are; the summary has their number */
 
 static int fatal(struct restoring *r, int code)
@@ -41,6 +43,7 @@ struct sending {
         const struct list *list;
         const struct list_entry *e;
         struct str line;
+        struct str data; /* p null: it is read from the packs */
         uint64_t at;
         bool trusted; /* the content is right, though a pack is damaged elsewhere */
         bool damaged;
@@ -49,6 +52,11 @@ struct sending {
 
 static struct err *next_bytes(struct sending *s, void *p, size_t n, size_t *ret_n)
 {
+        if (s->data.p != NULL) {
+                const struct str rest = str_skip(s->data, (size_t)s->at - s->line.n);
+                memcpy(p, rest.p, *ret_n = MIN(n, rest.n));
+                return NULL;
+        }
         uint64_t at = s->at - s->line.n + s->e->offset; /* as if the packs were one */
         const struct pack_ref *pack = &s->list->packs[s->e->packs[at / PACK_MAX]];
         bool good;
@@ -241,29 +249,81 @@ static void keep(struct restoring *r, const struct list_entry *e)
                 cli__error("more objects have changed; they are not listed");
 }
 
-static int restore_version(struct restoring *r, struct unpacker *u, const struct list *l,
-                           struct list_entry *e, bool absent)
+/* What the cluster has of the names behind `after` up to `last`. */
+static int ask_cluster(struct restoring *r, struct str after, struct str last, struct list *ret)
 {
-        if (r->dry_run) {
-                atomic_fetch_add(&r->restored, 1);
-                atomic_fetch_add(&r->bytes, e->size);
-                return CLI_OK;
+        AUTO_BUF struct buf name = BUF_INIT;
+        struct orlop_error error;
+        buf_add_text(&name, after);
+        AUTO_JSON json_t *from = json_pack("{ss}", "name", buf_cstr(&name));
+        bool more = true;
+        while (more && from) {
+                AUTO_JSON json_t *page = NULL;
+                if (call_bucket(r->cli->h, "GET", &r->to, "backup-list", from, &page, &error))
+                        return fatal(r, cli__fail(&error, "list %s", r->to.name));
+                const json_t *entries = json_object_get(page, "entries");
+                json_decref(from);
+                from = json_incref(json_object_get(page, "next"));
+                for (size_t i = 0; more && i < json_array_size(entries); i++) {
+                        struct err *e = list_add(ret, json_array_get(entries, i));
+                        if (e)
+                                return fatal(r, cli__fail_err(e));
+                        more = str_cmp(ret->e[ret->n - 1].name, last) <= 0;
+                        if (!more || str_eq(ret->e[ret->n - 1].name,
+                                            after)) /* older versions of that name */
+                                json_decref(ret->e[--ret->n].record);
+                }
         }
-        if (r->exact && json_object_set(e->record, "exact", json_true()) != 0)
-                return fatal(r, cli__fail_err(err_static(ERR_NO_MEMORY)));
-        AUTO_FREE char *text = json_dumps(e->record, JSON_COMPACT);
+        return CLI_OK;
+}
+
+/* Whether the cluster has this version by now, as it does after a write whose response was lost. */
+static bool has_arrived(struct restoring *r, const struct list *l, const struct list_entry *e)
+{
+        AUTO_LIST struct list now;
+        const struct list_entry *before = e;
+        list_init(&now);
+        while (before > l->e && str_eq(before->name, e->name))
+                before--;
+        struct str after = before->name;
+        after.n -= str_eq(after, e->name);
+        if (ask_cluster(r, after, e->name, &now))
+                return false;
+        for (size_t i = 0; i < now.n; i++)
+                if (str_eq(now.e[i].name, e->name))
+                        return same(e, &now.e[i]);
+        return false;
+}
+
+static void count_restored(struct restoring *r, const struct list_entry *e, int64_t start)
+{
+        atomic_fetch_add(&r->restored, 1);
+        atomic_fetch_add(&r->bytes, e->size);
+        atomic_fetch_add(&r->work.progress.bytes, e->size);
+        cli__work_done(&r->work, true, start);
+}
+
+/* The record as a line, which the caller frees. Null: out of memory. */
+static char *line_of(const struct restoring *r, struct list_entry *e)
+{
         AUTO_BUF struct buf line = BUF_INIT;
+        size_t n;
+        if (r->exact && json_object_set(e->record, "exact", json_true()) != 0)
+                return NULL;
+        AUTO_FREE char *text = json_dumps(e->record, JSON_COMPACT);
+        buf_printf(&line, "%s\n", text ? text : "");
+        return text && buf_cstr(&line) ? buf_take(&line, &n) : NULL;
+}
+
+static int send_singly(struct sending *s, bool absent)
+{
+        struct restoring *r = s->restoring;
+        const struct list_entry *e = s->e;
         struct orlop_error error = { .code = ORLOP_OK };
         struct err *damaged = NULL;
         char uri[ORLOP_OBJECT_MAX + 256];
         int64_t start = clock_mono_ns();
-        buf_printf(&line, "%s\n", text ? text : "");
-        struct sending s = {
-                .restoring = r, .unpacker = u, .list = l, .e = e, .line = buf_str(&line)
-        };
-        if (!text || line.bad)
-                return fatal(r, cli__fail_err(err_static(ERR_NO_MEMORY)));
-        enum orlop_code code = send_version(&s, absent, &damaged, &error);
+        enum orlop_code code = send_version(s, absent, &damaged, &error);
         if (cli__interrupted()) {
                 err_free(damaged);
                 return fatal(r, CLI_INTERRUPTED);
@@ -274,6 +334,8 @@ static int restore_version(struct restoring *r, struct unpacker *u, const struct
         }
         if (damaged)
                 return fatal(r, cli__fail_err(damaged));
+        if (code == ORLOP_CONFLICT && absent && has_arrived(r, s->list, e))
+                code = ORLOP_OK;
         if (code == ORLOP_CONFLICT && absent) { /* somebody has written it just now */
                 keep(r, e);
                 return CLI_PARTIAL;
@@ -284,11 +346,86 @@ static int restore_version(struct restoring *r, struct unpacker *u, const struct
         }
         if (code)
                 return fatal(r, cli__fail(&error, "restore %s", uri_of(r, e, uri)));
-        atomic_fetch_add(&r->restored, 1);
-        atomic_fetch_add(&r->bytes, e->size);
-        atomic_fetch_add(&r->work.progress.bytes, e->size);
-        cli__work_done(&r->work, true, start);
+        count_restored(r, e, start);
         return CLI_OK;
+}
+
+static int restore_version(struct restoring *r, struct unpacker *u, const struct list *l,
+                           struct list_entry *e, bool absent)
+{
+        if (r->dry_run) {
+                atomic_fetch_add(&r->restored, 1);
+                atomic_fetch_add(&r->bytes, e->size);
+                return CLI_OK;
+        }
+        AUTO_FREE char *line = line_of(r, e);
+        if (!line)
+                return fatal(r, cli__fail_err(err_static(ERR_NO_MEMORY)));
+        struct sending s = { .restoring = r, .unpacker = u, .list = l, .e = e, .line = str_of(line) };
+        return send_singly(&s, absent);
+}
+
+/* ---- pages ---- */
+
+/* One worker's new names. Their data waits in memory, because pages do not follow the order of the packs. */
+struct waiting {
+        struct arena arena;
+        struct orlop_paged_put puts[WAITING_MAX]; /* each with a struct sending */
+        size_t n, bytes;
+};
+
+static bool read_waiting(const struct orlop_paged_put *put, void *p)
+{
+        const struct sending *s = put->arg;
+        memcpy(p, s->line.p, put->size); /* the data follows the line */
+        return !cli__interrupted();
+}
+
+/* A single write finds out what each refusal means. */
+static int send_waiting(struct restoring *r, struct waiting *w)
+{
+        static const struct orlop_paged_calls calls = { .read = read_waiting };
+        int64_t start = clock_mono_ns();
+        int code = atomic_load(&r->fatal);
+        if (!code)
+                orlop_put_paged(r->cli->h, &r->to, w->puts, w->n, &calls);
+        for (size_t i = 0; i < w->n; i++) {
+                struct sending *s = w->puts[i].arg;
+                if (w->puts[i].result == ORLOP_PAGED_STORED)
+                        count_restored(r, s->e, start);
+                else if (!code && (code = send_singly(s, true)) == CLI_PARTIAL)
+                        code = CLI_OK;
+        }
+        arena_reset(&w->arena);
+        w->n = w->bytes = 0;
+        return code;
+}
+
+/* False: the version must be restored singly, which also reports a damaged pack. */
+static bool add_waiting(struct restoring *r, struct waiting *w, struct unpacker *u,
+                        const struct list *l, struct list_entry *e)
+{
+        AUTO_FREE char *line = r->dry_run || e->marker ? NULL : line_of(r, e);
+        if (!line || e->size > ORLOP_PAGED_MAX || strlen(line) > ORLOP_PAGED_MAX - e->size)
+                return false;
+        size_t line_n = strlen(line), size = line_n + (size_t)e->size, got;
+        struct sending *s = arena_new(&w->arena, struct sending);
+        char *body = arena_alloc(&w->arena, size);
+        w->bytes += size;
+        if (!s || !body)
+                return false;
+        *s = (struct sending){ .restoring = r, .unpacker = u, .list = l, .e = e, .line = str_of(line) };
+        while (s->at < size && read_body(s, body + s->at, size - (size_t)s->at, &got))
+                ;
+        err_free(s->err);
+        if (s->at < size)
+                return false;
+        s->line = (struct str){ body, line_n };
+        s->data = (struct str){ body + line_n, (size_t)e->size };
+        w->puts[w->n++] = (struct orlop_paged_put){
+                .object = e->name.p, .size = size, .query = "append_type=restore&absent=true", .arg = s
+        };
+        return true;
 }
 
 static bool has_id(const struct list_entry *e)
@@ -401,8 +538,8 @@ static int restore_history(struct restoring *r, struct unpacker *u, struct group
         return code == CLI_PARTIAL ? CLI_OK : code;
 }
 
-static int restore_name(struct restoring *r, struct unpacker *u, struct group all,
-                        struct group have)
+static int restore_name(struct restoring *r, struct unpacker *u, struct waiting *w,
+                        struct group all, struct group have)
 {
         struct group want = wanted(r, all);
         if (!r->to_versions &&
@@ -410,6 +547,8 @@ static int restore_name(struct restoring *r, struct unpacker *u, struct group al
                 have.n = have.list->e[have.first].marker ? 0 : 1;
         long n = common(want, have);
         if (want.n == 0)
+                return CLI_OK;
+        if (want.n == 1 && have.n == 0 && add_waiting(r, w, u, want.list, &want.list->e[want.first]))
                 return CLI_OK;
         /* An equal history with other IDs was restored by an earlier release, and is not doubled. */
         if (r->exact && r->to_versions && n != (long)want.n)
@@ -444,34 +583,6 @@ static int restore_name(struct restoring *r, struct unpacker *u, struct group al
 
 /* ---- one list ---- */
 
-/* What the cluster has of the names behind `after` up to `last`. */
-static int ask_cluster(struct restoring *r, struct str after, struct str last, struct list *ret)
-{
-        AUTO_BUF struct buf name = BUF_INIT;
-        struct orlop_error error;
-        buf_add_text(&name, after);
-        AUTO_JSON json_t *from = json_pack("{ss}", "name", buf_cstr(&name));
-        bool more = true;
-        while (more && from) {
-                AUTO_JSON json_t *page = NULL;
-                if (call_bucket(r->cli->h, "GET", &r->to, "backup-list", from, &page, &error))
-                        return fatal(r, cli__fail(&error, "list %s", r->to.name));
-                const json_t *entries = json_object_get(page, "entries");
-                json_decref(from);
-                from = json_incref(json_object_get(page, "next"));
-                for (size_t i = 0; more && i < json_array_size(entries); i++) {
-                        struct err *e = list_add(ret, json_array_get(entries, i));
-                        if (e)
-                                return fatal(r, cli__fail_err(e));
-                        more = str_cmp(ret->e[ret->n - 1].name, last) <= 0;
-                        if (!more || str_eq(ret->e[ret->n - 1].name,
-                                            after)) /* older versions of that name */
-                                json_decref(ret->e[--ret->n].record);
-                }
-        }
-        return CLI_OK;
-}
-
 /* Names in the order of their packs, so that each pack is read once. */
 struct order {
         struct group all, have;
@@ -491,10 +602,14 @@ static int restore_names(struct restoring *r, const struct list *l, const struct
                          unsigned share)
 {
         AUTO_FREE struct order *order = malloc((l->n + 1) * sizeof(*order));
+        AUTO_FREE struct waiting *w = calloc(1, sizeof(*w));
         struct unpacker u = { .vault = r->vault };
         size_t n = 0, k = 0;
-        int code = order ? CLI_OK : fatal(r, cli__fail_err(err_static(ERR_NO_MEMORY)));
-        for (size_t i = 0; !code && i < l->n; i += order[n++].all.n) {
+        int code = CLI_OK;
+        if (!order || !w)
+                return fatal(r, cli__fail_err(err_static(ERR_NO_MEMORY)));
+        arena_init(&w->arena, 64 << 10, SIZE_MAX); /* WAITING_BYTES is the limit */
+        for (size_t i = 0; i < l->n; i += order[n++].all.n) {
                 const struct list_entry *e = &l->e[i];
                 while (k < have->n && str_cmp(have->e[k].name, e->name) < 0)
                         k++;
@@ -506,8 +621,14 @@ static int restore_names(struct restoring *r, const struct list *l, const struct
         if (n > 1)
                 qsort(order, n, sizeof(*order), by_pack);
         for (size_t i = n * share / r->shares;
-             !code && i < n * (share + 1) / r->shares && !atomic_load(&r->fatal); i++)
-                code = restore_name(r, &u, order[i].all, order[i].have);
+             !code && i < n * (share + 1) / r->shares && !atomic_load(&r->fatal); i++) {
+                code = restore_name(r, &u, w, order[i].all, order[i].have);
+                if (!code && (w->n == WAITING_MAX || w->bytes >= WAITING_BYTES))
+                        code = send_waiting(r, w);
+        }
+        if (!code)
+                code = send_waiting(r, w);
+        arena_fini(&w->arena);
         unpacker_fini(&u);
         return code;
 }
