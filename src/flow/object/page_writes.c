@@ -20,12 +20,17 @@
 #include "store/unstored.h"
 
 #define FILE_BYTES_MAX (RPC_BULK_FILES_MAX / 2) /* a job has several pages at a time */
-#define SLOW_NS (3 * NS_PER_SEC)                /* half of what an owner waits for its holders */
+#define FILE_BYTES_LEAST ((size_t)2 << 20)
+#define SHRINK_NS NS_PER_SEC
+#define SLOW_NS (3 * NS_PER_SEC) /* half of what an owner waits for its holders */
 /* The data is in the page, and may be in its ciphertext. Small data is also in its put, read back, and in the messages
  * for the holders. */
 #define COPIES_OF_SMALL_DATA 6u
 #define COPIES_OF_A_FILE 2u
 #define BYTES_PER_NAME 8192u /* for a name's transaction */
+
+/* The bytes of files in this process's next pages. They follow the time that the last ones took. */
+static _Atomic size_t file_bytes_max = FILE_BYTES_MAX / 2;
 
 struct page_write {
         struct str name, custom, data;
@@ -40,6 +45,7 @@ struct flow_page {
         const struct bucket *bucket;
         struct flow_put_options options;
         bool takes_files;
+        bool is_served; /* another node has chosen its length */
         /* The writes that are not committed yet: */
         const struct cluster_member *owner; /* null: this node */
         struct arena arena;
@@ -136,7 +142,8 @@ static void commit_here(struct flow_page *p)
         }
         int64_t began = clock_mono_ns();
         flow__commit_page(p->node, s, b, versions, begun, &p->arena);
-        if (p->file_bytes > 0 && store_group_was_slow(began, SLOW_NS)) /* readers wait for pages */
+        if (p->file_bytes > 0 && p->file_bytes <= FILE_BYTES_LEAST &&
+            store_group_was_slow(began, SLOW_NS)) /* readers wait for pages */
                 store_pause_groups(p->node->store);
         for (unsigned i = 0; i < begun; i++) {
                 struct err *e = versions[i].err;
@@ -236,8 +243,14 @@ bool flow__page_takes(const struct flow_page *p, struct str custom, uint64_t siz
 
 static void commit(struct flow_page *p)
 {
+        int64_t began = clock_mono_ns();
         if (p->count > 0)
                 (p->owner != NULL ? commit_away : commit_here)(p);
+        if (p->file_bytes > 0 && store_group_was_slow(began, SHRINK_NS))
+                file_bytes_max =
+                        MAX(MIN(p->file_bytes / 2, (size_t)file_bytes_max), FILE_BYTES_LEAST);
+        else if (p->file_bytes > file_bytes_max / 2 && !store_group_was_slow(began, SHRINK_NS / 2))
+                file_bytes_max = MIN(2 * file_bytes_max, FILE_BYTES_MAX);
         arena_reset(&p->arena);
         http_budget_release(&p->charge);
         p->count = 0;
@@ -248,7 +261,7 @@ static bool has_room(struct flow_page *p, size_t size, struct str custom)
 {
         size_t in_file = is_file(p, size) ? size : 0, bytes = size + custom.n;
         return p->count < FLOW_PAGE_MAX && p->bytes + bytes - in_file <= RPC_BULK_RECORDS_MAX &&
-               p->file_bytes + in_file <= FILE_BYTES_MAX &&
+               p->file_bytes + in_file <= (p->is_served ? FILE_BYTES_MAX : file_bytes_max) &&
                flow_take_spare_memory(p->node, &p->charge,
                                       COPIES_OF_SMALL_DATA * (bytes - in_file) +
                                               COPIES_OF_A_FILE * in_file + BYTES_PER_NAME);
@@ -401,6 +414,8 @@ struct err *flow__page_serve(struct rpc_req *rq)
         const struct flow_put_options o = { .custom_replace = !q.merge,
                                             .cond.kind = q.cond.absent ? COND_ABSENT : COND_NONE };
         struct flow_page *p = flow_page_begin(rq->ctx, q.key.bid, &o);
+        if (p != NULL)
+                p->is_served = true;
         struct err *e = receive(p, q.key.bid, &in, results, &count);
         parcel_stream_fini(&in);
         if (e == NULL && p != NULL)
