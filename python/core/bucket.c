@@ -777,6 +777,7 @@ static PyMethodDef methods[] = {
         { "token", bucket_token, METH_NOARGS, "token() -> str" },
         { "header", bucket_header, METH_VARARGS, "header(path, query, name) -> str" },
         { "fetch", bucket_fetch, METH_VARARGS, "fetch(path, query) -> bytearray" },
+        { "put_files", core__put_files, METH_O, "put_files(files) -> whether each was stored" },
         { "upload_begin", core__upload_begin, METH_VARARGS, "upload_begin(object) -> upload" },
         { "upload_part", core__upload_part, METH_VARARGS, "upload_part(upload, number, buffer)" },
         { "upload_complete", core__upload_complete, METH_VARARGS,

@@ -74,6 +74,10 @@ PyObject *core__upload_begin(PyObject *bucket, PyObject *args);
 PyObject *core__upload_part(PyObject *bucket, PyObject *args);
 PyObject *core__upload_complete(PyObject *bucket, PyObject *args);
 PyObject *core__upload_abort(PyObject *bucket, PyObject *upload);
+/* put_files(((object, path, size), ...)): a method of a bucket, in pages.c. Returns whether each file was stored. */
+PyObject *core__put_files(PyObject *bucket, PyObject *files);
+/* paged_share(n, bytes, threads): orlop_paged_share(). */
+PyObject *core__paged_share(PyObject *module, PyObject *args);
 /* order(seed, epoch, n): the order of an epoch, as bytes that hold 32-bit numbers. */
 PyObject *core__order(PyObject *module, PyObject *args);
 /* buckets(endpoint, ...): the names of a server's own buckets. */

@@ -111,6 +111,7 @@ static PyObject *xxh64_of_pieces(PyObject *self, PyObject *pieces)
 
 static PyMethodDef functions[] = {
         { "order", core__order, METH_VARARGS, "order(seed, epoch, n) -> bytes" },
+        { "paged_share", core__paged_share, METH_VARARGS, "paged_share(n, bytes, threads) -> int" },
         { "xxh64", xxh64, METH_VARARGS, "xxh64(buffer) -> int" },
         { "xxh64_of_pieces", xxh64_of_pieces, METH_O, "xxh64_of_pieces(pieces) -> int" },
         { "data_of", core__data_of, METH_O, "data_of(value) -> bytes" },

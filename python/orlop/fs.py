@@ -33,7 +33,7 @@ from fsspec.spec import AbstractBufferedFile, AbstractFileSystem
 
 from . import _core
 from ._client import _fs_bulk, _presign, _streams
-from ._client._fs_bulk import AWAY, Plan, Uploads, chunks, each, literal_start, transfer
+from ._client._fs_bulk import AWAY, Plan, Uploads, chunks, each, literal_start, put_in_pages, transfer
 from ._client._printable import log
 from .bucket import _PAGE, Bucket, Entry, _raw, join_endpoints
 from .errors import Changed, Denied, Error, Invalid, NotFound
@@ -469,7 +469,8 @@ class OrlopFileSystem(AbstractFileSystem):
             }
         for bucket in {self._split(path)[0] for path in whole}:
             self._create_if_absent(bucket)
-        transfer(self._put_whole, ((local, path) for path, local in whole.items()), callback)
+        paged = self._put_in_pages(whole, callback)
+        transfer(self._put_whole, ((local, path) for path, local in whole.items() if path not in paged), callback)
         for local, path in callback.wrap(pair for pair in plan.pairs if pair[1] not in whole):
             with callback.branched(local, path) as child:
                 self.put_file(local, path, callback=child, **kwargs)
@@ -492,6 +493,26 @@ class OrlopFileSystem(AbstractFileSystem):
             callback.set_size(os.fstat(file.fileno()).st_size)
             self._create_if_absent(self._split(rpath)[0])
             _streams.upload(b, name, send)
+
+    def _put_in_pages(self, files: dict[str, Any], callback: Any) -> set[str]:
+        """Returns the paths that were stored. A single upload of each other file raises the precise error."""
+        buckets: dict[Bucket, dict[str, str]] = {}
+        done: set[str] = set()
+
+        def note(paths: dict[str, str], name: str, size: int) -> None:
+            done.add(path := paths[name])
+            callback.relative_update(1)
+            with callback.branched(files[path], path) as child:
+                child.set_size(size)
+                child.relative_update(size)
+
+        for path, local in files.items():
+            if not os.path.isdir(local):
+                b, name = self._object(path)
+                buckets.setdefault(b, {})[name] = path
+        for b, paths in buckets.items():
+            put_in_pages(b, {name: files[path] for name, path in paths.items()}, partial(note, paths))
+        return done
 
     def _put_whole(self, local: Any, path: str, callback: Any) -> None:
         if os.path.isdir(local):  # directories need no creation

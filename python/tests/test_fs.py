@@ -455,7 +455,7 @@ def test_put_and_get_of_a_folder(site, fs, tmp_path, monkeypatch):
     before, sent, received = requests(*site.members), fsspec.Callback(), fsspec.Callback()
     fs.put(str(tmp_path / "up"), "second/team/created/up", recursive=True, callback=sent)
     assert fs.du("second/team/created/up") == sum(map(len, files.values()))
-    assert requests(*site.members) - before < 2 * len(files) + 20
+    assert requests(*site.members) - before < len(files) // 2 + 20  # The small ones go in pages.
     assert fs.sizes([f"second/team/created/up/{name}" for name in files]) == list(map(len, files.values()))
     fs.get("second/team/created/up", str(tmp_path / "down"), recursive=True, callback=received)
     assert {name: (tmp_path / "down" / name).read_bytes() for name in files} == files

@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import itertools
+import os
 import re
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -16,6 +17,7 @@ from xml.sax.saxutils import escape
 
 from fsspec.spec import AbstractFileSystem
 
+from .. import _core
 from ..bucket import Bucket, _raw
 from ..errors import Error, NotFound, TimedOut, Unreachable
 from ._limits import Pool
@@ -24,6 +26,7 @@ from ._streams import quoted
 
 AWAY = (Unreachable, TimedOut)
 _THREADS = 16
+_PAGED = 1 << 20  # ORLOP_PAGED_MAX
 _KEYS = 1000  # of one DeleteObjects request
 
 
@@ -124,6 +127,21 @@ def transfer(call: Callable[[Any, Any, Any], None], pairs: Iterable[tuple[Any, A
             call(*pair, child)
 
     each(one, pairs)
+
+
+def put_in_pages(bucket: Bucket, files: Mapping[str, Any], stored: Callable[[str, int], None]) -> None:
+    """A first attempt to upload the small ones of these files. Calls stored(name, size), one call at a time."""
+    sizes = {name: size for name, local in files.items() if (size := os.path.getsize(local)) <= _PAGED}
+    lock = threading.Lock()
+
+    def send(names: Sequence[str]) -> None:
+        results = bucket._core.put_files(tuple((_raw(name), os.fsencode(files[name]), sizes[name]) for name in names))
+        with lock:
+            for name in itertools.compress(names, results):
+                stored(name, sizes[name])
+
+    if sizes:
+        each(send, chunks(list(sizes), _core.paged_share(len(sizes), sum(sizes.values()), _THREADS)))
 
 
 def s3_path(bucket: Bucket) -> str | None:
