@@ -5,6 +5,7 @@ import time
 import tracemalloc
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+import in_a_folder
 import pytest
 import torch
 
@@ -12,10 +13,11 @@ import orlop
 import orlop.torch as ot
 from orlop._client import _streams
 
+bucket = in_a_folder.bucket
+
 
 @pytest.fixture(autouse=True)
-def small_parts(node, monkeypatch):
-    monkeypatch.setenv("ORLOP_ENDPOINT", node.url)
+def small_parts(monkeypatch):
     monkeypatch.setattr(_streams, "PART", 1 << 20)
 
 
@@ -33,17 +35,18 @@ def test_no_copy_in_memory(bucket):
     assert all(map(torch.equal, back["small"], state["small"]))
 
 
-def test_a_failed_save_leaves_the_old_checkpoint(bucket):
+def test_a_failed_save_leaves_the_old_checkpoint(site, bucket):
     def write(file):
         file.write(bytes(3 << 20))
         raise RuntimeError("the program's own")
 
     bucket.put("m.pt", b"old")
     with pytest.raises(RuntimeError, match="own"):
-        _streams.upload(bucket, "m.pt", write)
+        _streams.upload(bucket.whole, "team/m.pt", write)
     assert bucket.get("m.pt") == b"old"
+    site.allow("no-such-bucket")
     with pytest.raises(orlop.NotFound):
-        ot.save(torch.rand(1 << 20), "ais://no-such-bucket/m.pt")
+        ot.save(torch.rand(1 << 20), "ais://no-such-bucket/team/m.pt")
 
 
 def test_replaced_while_it_is_loaded(bucket):
@@ -60,7 +63,7 @@ def test_replaced_while_it_is_loaded(bucket):
 
 def test_a_bucket_is_not_a_checkpoint(bucket):
     with pytest.raises(orlop.Invalid, match="names a bucket"):
-        ot.save(1, bucket.uri)
+        ot.save(1, bucket.whole.uri)
 
 
 def test_a_large_upload_may_take_longer_than_the_timeout_to_complete(monkeypatch):
@@ -96,5 +99,5 @@ def test_parts_follow_orlop_streams(bucket, monkeypatch):
 
     monkeypatch.setattr(_streams._Parts, "_send_part", waiting(_streams._Parts._send_part))
     monkeypatch.setattr(_streams.Version, "_fill", waiting(_streams.Version._fill))
-    _streams.upload(bucket, "large", lambda file: file.write(data))
-    assert _streams.Version(bucket, "large").read(0, len(data)) == data
+    _streams.upload(bucket.whole, "team/large", lambda file: file.write(data))
+    assert _streams.Version(bucket.whole, "team/large").read(0, len(data)) == data

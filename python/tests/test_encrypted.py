@@ -6,30 +6,26 @@ import tarfile
 
 import pytest
 
-import orlop
-from lib.orlop import Node
 from orlop.shards import samples
 
 RULE = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]}
-DATA = {f"s{i}": random.Random(i).randbytes(i * 9001) for i in range(20)}
+DATA = {f"team/s{i}": random.Random(i).randbytes(i * 9001) for i in range(20)}
 
 
 @pytest.fixture(scope="module")
-def secret(tmp_path_factory):
-    keys = tmp_path_factory.mktemp("keys") / "keys"
-    keys.touch(0o600)
-    keys.write_text("ab" * 32 + "\n")
-    with Node(args=["--s3-seal-keys", keys]) as node, node.wire() as w:
-        bucket = orlop.Bucket("ais://secret", endpoint=node.url).create()
+def secret(shared_site):
+    folder = shared_site.folder("secret")
+    with shared_site.wire() as w:
         w.expect(w.action("PUT", "/v1/settings/secret", "set-setting", RULE, "encryption"))
         for name, data in DATA.items():
-            bucket.put(name, data)
-        assert w.request("HEAD", "/s3/secret/s1")[1]["x-amz-server-side-encryption"] == "AES256"
-        yield bucket
+            folder.whole.put(name, data)
+        assert w.request("HEAD", "/s3/secret/team/s1")[1]["x-amz-server-side-encryption"] == "AES256"
+    yield folder.whole
+    shared_site.destroy(folder)
 
 
 def test_an_epoch(secret):
-    assert secret.get("s19") == DATA["s19"]
+    assert secret.get("team/s19") == DATA["team/s19"]
     assert sorted(map(bytes, secret.epoch(list(DATA), seed=1))) == sorted(DATA.values())
 
 
@@ -40,5 +36,5 @@ def test_shards(secret):
             info = tarfile.TarInfo(f"{name}.jpg")
             info.size = len(data)
             tar.addfile(info, io.BytesIO(data))
-    secret.put("shard.tar", shard.getvalue())
-    assert [bytes(s["jpg"]) for s in samples(secret, ["shard.tar"])] == list(DATA.values())
+    secret.put("team/shard.tar", shard.getvalue())
+    assert [bytes(s["jpg"]) for s in samples(secret, ["team/shard.tar"])] == list(DATA.values())

@@ -19,7 +19,7 @@ import orlop
 from orlop._client import _streams
 from orlop.torch import Objects, Samples
 
-bucket = in_a_folder.bucket
+bucket, bare_bucket = in_a_folder.bucket, in_a_folder.bare_bucket
 
 
 def freeze_objects(bucket):
@@ -114,8 +114,10 @@ def test_what_cannot_be_frozen(bucket):
         Samples(orlop.freeze(bucket.uri, to), etl="thumb")
 
 
-def test_a_damaged_list(bucket):
+def test_a_damaged_list(node, bare_bucket, monkeypatch):
     """Random damage is found by the digest. With a digest that fits the damage, parsing still fails cleanly."""
+    monkeypatch.setenv("ORLOP_ENDPOINT", node.url)
+    bucket = in_a_folder.Folder(bare_bucket)
     _, frozen = freeze_objects(bucket)
     good, rng = bucket.get("v1.frozen"), random.Random(1)
     cached = pathlib.Path(os.environ["ORLOP_CACHE"], f"{frozen.digest:016x}.frozen")

@@ -5,6 +5,7 @@ import random
 import runpy
 from concurrent.futures import ThreadPoolExecutor
 
+import in_a_folder
 import numpy
 import pytest
 import torch
@@ -18,8 +19,10 @@ from orlop._tables import _formats
 from orlop.corpus import load, mix
 from orlop.torch import Samples
 
-TABLE = [{"n": n, "image": f"ais://filled/s{n:04}"} for n in range(500)]
-CSV = "\n".join(["n,image", *(f"{n},ais://filled/s{n:04}" for n in range(500))]).encode()
+bucket, filled = in_a_folder.bucket, in_a_folder.filled
+
+TABLE = [{"n": n, "image": f"ais://filled/team/s{n:04}"} for n in range(500)]
+CSV = "\n".join(["n,image", *(f"{n},ais://filled/team/s{n:04}" for n in range(500))]).encode()
 
 
 def checked(row):
@@ -28,13 +31,13 @@ def checked(row):
 
 
 @pytest.mark.parametrize("unit,files", [("lines", {"a": jsonl(TABLE)}), ("rows", {"a": parquet(TABLE)}), ("rows", {"a.csv": CSV})])
-def test_a_manifest_has_the_order_of_its_table(node, bucket, filled, monkeypatch, unit, files):
+def test_a_manifest_has_the_order_of_its_table(site, bucket, filled, monkeypatch, unit, files):
     monkeypatch.setattr(_manifests, "_FIRST_WINDOW", 100)
     table, options = frozen(bucket, unit, files), {"batch_size": 10, "seed": 3, "collate": list}
-    expected, before = list(Samples(table, decode=lambda row: row["n"], **options)), metric(node, "ais_target_getbatch_count")
+    expected, before = list(Samples(table, decode=lambda row: row["n"], **options)), metric(site, "ais_target_getbatch_count")
     data = Samples(table, objects="image", decode=checked, **options)
     assert list(data) == expected
-    assert 0 < metric(node, "ais_target_getbatch_count") - before < 20
+    assert 0 < metric(site, "ais_target_getbatch_count") - before < 20 * len(site.members)
     data.set_epoch(0)
     data.advance(7)
     resumed = Samples(pickle.loads(pickle.dumps(load(table, objects="image"))), decode=checked, **options)
@@ -45,8 +48,8 @@ def test_a_manifest_has_the_order_of_its_table(node, bucket, filled, monkeypatch
 def test_the_forms_of_names(bucket):
     bucket.put("s-0.tar", tar({"a.wav": b"member"}))
     bucket.put("wavs/7.wav", b"seven")
-    table = frozen(bucket, "lines", {"a": jsonl([{"id": 7, "shard": 0, "member": "a.wav", "all": ["./wavs/7.wav"] * 2}])})
-    objects = {"a": "wavs/{id}.wav", "b": ("s-{shard}.tar", "member"), "all": "all", "c": lambda row: f"wavs/{row['id']}.wav"}
+    table = frozen(bucket, "lines", {"a": jsonl([{"id": 7, "shard": 0, "member": "a.wav", "all": ["./team/wavs/7.wav"] * 2}])})
+    objects = {"a": "team/wavs/{id}.wav", "b": ("team/s-{shard}.tar", "member"), "all": "all", "c": lambda row: f"team/wavs/{row['id']}.wav"}
     (batch,) = Samples(table, objects=objects, columns=["id"], batch_size=1)
     assert [batch[key] for key in objects] == [[b"seven"], [b"member"], [[b"seven"] * 2], [b"seven"]]
     for wrong in "imag", {"a": "{imag}.jpg"}, "{id}.wav", {}, {"a": 1}:
@@ -54,19 +57,20 @@ def test_the_forms_of_names(bucket):
             load(table, objects=wrong)
 
 
-def test_bad_rows(bucket):
-    names = ["a", None, "", "../a", "gone", 1.5, "http://example.org/a", ["a", "gone"], "a", "broken"]
+def test_bad_rows(site, bucket):
+    names = ["team/a", None, "", "../a", "team/gone", 1.5, "http://example.org/a", ["team/a", "team/gone"], "team/a", "team/broken"]
     bucket.put("a", b"1")
     bucket.put("broken", b"x")
     table = frozen(bucket, "lines", {"a": jsonl({"image": name} for name in names)})
     manifest, bad = load(table, objects="image"), []
     data = Samples(manifest, batch_size=10, shuffle=False, decode=lambda row: int(row["image"]), skip_bad=lambda n, _: bad.append(n))
     assert [batch.tolist() for batch in data] == [[1, 1]]
-    assert data.skipped == 8 and (bad[3], bad[-1]) == ("gone", "broken")
+    assert data.skipped == 8 and (bad[3], bad[-1]) == ("team/gone", "team/broken")
     with pytest.raises(orlop.NotFound, match="gone"):
         manifest[4]
+    site.allow("mistyped")
     with pytest.raises(orlop.NotFound, match="bucket"):
-        list(Samples(table, objects={"image": lambda row: "ais://mistyped/a"}, skip_bad=True))
+        list(Samples(table, objects={"image": lambda row: "ais://mistyped/team/a"}, skip_bad=True))
 
 
 def test_a_sorted_manifest_keeps_its_sides(bucket, filled):
@@ -87,7 +91,7 @@ def test_a_split_takes_any_spelling_of_a_name_and_bad_rows(bucket, caplog):
 
 def test_options_apply_to_an_opened_data_set(bucket, filled, silent):
     table = frozen(bucket, "lines", {"a": jsonl(TABLE)})
-    for opened in table, bucket:
+    for opened in table, bucket.whole:
         with pytest.raises(orlop.TimedOut):
             load(opened, endpoint=silent, timeout=0.1, patience=0)[0]
     assert checked(load(table, objects="image")[0]) == 0
@@ -125,13 +129,13 @@ def test_random_access_to_more_than_the_budget(bucket, monkeypatch, caplog):
     assert corpus._order._access._used <= 5000 and caplog.text.count("pass shuffle_bytes=") == 1
 
 
-def test_a_sampler_makes_one_request_for_a_batch(node, bucket, filled):
+def test_a_sampler_asks_each_target_once_for_a_batch(site, bucket, filled):
     manifest = load(frozen(bucket, "rows", {"a": parquet(TABLE)}), objects="image").split([4, 1])[0]
     sampler = WeightedRandomSampler([n % 2 for n in manifest.column("n")], 200)
-    before = metric(node, "ais_target_getbatch_count")
+    before = metric(site, "ais_target_getbatch_count")
     batches = list(DataLoader(manifest.map(checked), batch_size=50, sampler=sampler))
     assert [int((batch % 2).sum()) for batch in batches] == [50] * 4
-    assert metric(node, "ais_target_getbatch_count") - before == 4
+    assert metric(site, "ais_target_getbatch_count") - before == 4 * len(site.members)
     assert len(list(map(checked, mix([manifest, manifest], samples=20).read()))) == 20
 
 

@@ -1,11 +1,15 @@
 """Data sets and checkpoints for PyTorch."""
 
+import in_a_folder
 import pytest
 import torch
 import torch.distributed.checkpoint as dcp
 from torch.utils.data import DataLoader
 
 import orlop.torch as ot
+
+bucket, filled = in_a_folder.bucket, in_a_folder.filled
+TEAM = "ais://filled/team"
 
 
 def number(sample):
@@ -14,7 +18,7 @@ def number(sample):
 
 @pytest.mark.parametrize("workers", [0, 2])
 def test_samples(filled, workers):
-    data = ot.Samples(filled, batch_size=16, seed=1, decode=number)
+    data = ot.Samples(TEAM, batch_size=16, seed=1, decode=number)
     seen = [
         int(x) for batch in DataLoader(data, batch_size=None, num_workers=workers) for x in batch
     ]
@@ -40,19 +44,19 @@ def steps(data, world, workers, many, monkeypatch):
 
 def test_resume_with_other_processes(filled, monkeypatch):
     """Two processes with two workers read a part, then four with one, then one with three: every sample once."""
-    data = ot.Samples(filled, batch_size=8, seed=4, decode=number)
+    data = ot.Samples(TEAM, batch_size=8, seed=4, decode=number)
     seen = []
     for world, workers, many in ((2, 2, 9), (4, 1, 5), (1, 3, 1000)):
         seen += steps(data, world, workers, many, monkeypatch)
         data.advance(many)
         state = data.state_dict()
-        data = ot.Samples(filled, batch_size=8, decode=number)
+        data = ot.Samples(TEAM, batch_size=8, decode=number)
         data.load_state_dict(state)
     assert sorted(seen) == list(range(500))
 
 
 def test_objects(filled):
-    data = ot.Objects(filled, decode=number)
+    data = ot.Objects(TEAM, decode=number)
     assert data[17] == 17
     seen = [
         int(x)
@@ -63,12 +67,11 @@ def test_objects(filled):
 
 
 def test_frombuffer(filled):
-    (sample,) = filled.get_many(["s0003"])
+    (sample,) = filled.get_many(["team/s0003"])
     assert torch.frombuffer(sample, dtype=torch.uint8)[:5].tolist() == list(b"s0003")
 
 
-def test_checkpoints(node, bucket, monkeypatch):
-    monkeypatch.setenv("ORLOP_ENDPOINT", node.url)
+def test_checkpoints(bucket):
     state = {"w": torch.arange(1000.0), "step": 7}
     ot.save(state, f"{bucket.uri}/model.pt")
     back = ot.load(f"{bucket.uri}/model.pt")
@@ -105,8 +108,8 @@ def test_same_loss_as_from_files(bucket, tmp_path):
     def decode(sample):
         return torch.frombuffer(bytearray(sample), dtype=torch.float32)
 
-    data = ot.Samples(bucket, batch_size=8, seed=2, decode=decode)
-    order = [s.name for s in bucket.epoch(bucket.names(), seed=2, block=8)]
+    data = ot.Samples(bucket.uri, batch_size=8, seed=2, decode=decode)
+    order = [s.name.removeprefix("team/") for s in bucket.whole.epoch(bucket.whole.names("team/"), seed=2, block=8)]
     files = [
         torch.stack([decode((tmp_path / n).read_bytes()) for n in order[i : i + 8]])
         for i in range(0, 256, 8)
