@@ -9,6 +9,7 @@
 #include "cli/guard.h"
 #include "cli/output.h"
 #include "cli/priv.h"
+#include "cli/rights.h"
 #include "cli/upload_pages.h"
 #include "client/folder.h"
 #include "os/clock.h"
@@ -33,6 +34,16 @@ static bool would(struct cli_work *w, const struct transfer *t, const char *from
         cli__would(w->cli, t->remove ? "move" : "copy", from, to);
         cli__work_done(w, true, clock_mono_ns());
         return !cli__interrupted();
+}
+
+/* Counts the object as failed if the user lacks this permission for it. */
+static bool has_right(struct cli_work *w, struct cli_rights *known, const char *permission,
+                      const struct orlop_bucket *b, const char *object)
+{
+        bool permitted = !cli__check_right(w->cli, known, permission, b, object);
+        if (!permitted)
+                cli__work_refused(w);
+        return permitted;
 }
 
 /* A copy that was counted as done is a failed move if its source stays. `code` is the result of the removal. */
@@ -65,6 +76,7 @@ struct upload {
         struct cli_uri to;
         const char *prefix; /* of the objects of this source */
         struct transfer t;
+        struct cli_rights writes;
 };
 
 static bool is_unchanged(const char *path, const struct stat *before)
@@ -111,6 +123,8 @@ static bool upload_add(struct upload *u, const char *path, const char *object, u
         orlop_uri_text(&u->to.bucket, object, uri, sizeof(uri));
         if (u->t.several && !cli__claim(&u->work, u->t.claims, path, uri))
                 return true;
+        if (u->cli->dry && !has_right(&u->work, &u->writes, "PUT", &u->to.bucket, object))
+                return !cli__interrupted();
         if (u->cli->dry)
                 return would(&u->work, &u->t, path, uri);
         atomic_fetch_add(&u->work.progress.total, 1);
@@ -584,6 +598,7 @@ struct remote {
         struct cli_put_how how;
         bool edits; /* cp with new metadata: an object can be its own destination */
         bool unsure; /* mv: the two buckets may be one */
+        struct cli_rights writes, updates;
         size_t cut;
 };
 
@@ -678,6 +693,19 @@ static bool may_be_source(const struct remote *r, const char *to)
                is_in_cloud(d->cli->h, &r->to.bucket, to);
 }
 
+/* New metadata is set after the copy, by a request that needs a permission of its own. */
+static bool may_write(struct remote *r, const char *to, bool onto_itself)
+{
+        struct download *d = &r->from;
+        const struct orlop_bucket *b = &r->to.bucket;
+        bool renames = d->t.remove && cli__same_bucket(&d->from.bucket, b);
+        bool updates = str_of(r->how.content_type).n > 0 || cli_has(d->t.args, "custom");
+        if (d->cli->dry && !onto_itself &&
+            !has_right(&d->work, &r->writes, renames ? "MOVE-OBJECT" : "PUT", b, to))
+                return false;
+        return !updates || has_right(&d->work, &r->updates, "UPDATE-OBJECT", b, to);
+}
+
 /* A destination can be among the sources: "a/a/x" becomes "a/x" when "a/" moves up. */
 static bool remote_queue(struct remote *r, const struct cli_item *item)
 {
@@ -706,6 +734,8 @@ static bool remote_queue(struct remote *r, const struct cli_item *item)
         }
         if ((among || (d->t.several && !marker)) && !cli__claim(&d->work, d->t.claims, from, to))
                 return true;
+        if (!may_write(r, item->to, same))
+                return !cli__interrupted();
         return d->cli->dry ? would(&d->work, &d->t, from, to) : cli__work_add(&d->work, item);
 }
 

@@ -1,5 +1,6 @@
 /* cli/etl_run.c: applies an ETL to a bucket, and reports what became of its objects. */
 #include "cli/data_jobs.h"
+#include "cli/guard.h"
 #include "cli/settings.h"
 
 #define FAILURES_SHOWN 10u
@@ -316,8 +317,10 @@ int cli__run_etl_run(struct cli *c, const struct cli_args *a)
         int code = cli__uri(a->pos[1], &from);
         if (!code)
                 code = cli__uri(a->pos[2], &to);
-        if (!code)
-                code = check_source(c, a, &from);
+        if (code)
+                return code;
+        cli__enter_own_folder(c, &from);
+        code = check_source(c, a, &from);
         if (code)
                 return code;
         struct err *e = write_message(c, a, &from, &to, &message);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/priv.h"
+#include "client/folder.h"
 #include "os/clock.h"
 #include "s3/when.h"
 
@@ -148,16 +149,21 @@ struct redundancy {
         char text[16]; /* "3" or "4+2"; empty if it is not set or cannot be read */
 };
 
-static void read_redundancy(const struct cli *c, const struct orlop_bucket *b, struct redundancy *r)
+static void read_redundancy(const struct cli *c, const struct cli_uri *u, struct redundancy *r)
 {
+        const struct orlop_bucket *b = &u->bucket;
+        struct client_folder folder;
         AUTO_FREE char *text = NULL;
         AUTO_JSON json_t *props = NULL;
         if (cli__same_bucket(b, &r->bucket))
                 return;
-        if (!orlop_bucket_props(c->h, b, &text, NULL))
+        enum orlop_code code = orlop_bucket_props(c->h, b, &text, NULL);
+        if (!code)
                 err_free(json_parse(str_of(text), SIZE_MAX, &props));
         r->bucket = *b;
         str_copy(r->text, sizeof(r->text), str_of(cli__field(props, "redundancy")));
+        if (code == ORLOP_DENIED && !client_folder_show(c->h, b, u->object, &folder, NULL))
+                str_copy(r->text, sizeof(r->text), str_of(folder.redundancy));
 }
 
 static void head_json(const struct cli *c, const char *uri, const struct orlop_info *i, const char *custom, const char *redundancy)
@@ -222,7 +228,7 @@ static int head_one(struct cli *c, const char *text, struct redundancy *r)
         AUTO_FREE char *custom = NULL;
         if (orlop_head_custom(c->h, &u.bucket, u.object, &info, &custom, &e))
                 return cli__fail(&e, "head %s", uri);
-        read_redundancy(c, &u.bucket, r);
+        read_redundancy(c, &u, r);
         if (c->json)
                 head_json(c, uri, &info, custom, r->text);
         else if (!c->quiet)

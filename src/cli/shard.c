@@ -10,6 +10,7 @@
 #include "archive/index.h"
 #include "base/hash.h"
 #include "cli/guard.h"
+#include "cli/rights.h"
 #include "cli/settings.h"
 #include "os/file.h"
 
@@ -431,14 +432,17 @@ static int create(struct packing *p, const struct cli_args *a)
         code = cli_has(a, "overwrite") ? CLI_OK : check_absent(p, p->last->shard + 1);
         if (!code && p->number)
                 code = check_leftovers(p, p->last->shard + 1);
+        const struct cli *c = p->work.cli;
+        struct cli_rights writes = { .permission = NULL };
         for (const struct member *m = p->first, *previous = NULL; m && !code;
              previous = m, m = m->next) {
                 struct shard_name name;
                 name_shard(p, m->shard, &name);
-                if (p->work.cli->dry)
-                        cli__would(p->work.cli, "pack", m->source, name.uri);
-                else if (!previous || previous->shard != m->shard)
-                        code = store(p, m, name.object);
+                if (!previous || previous->shard != m->shard)
+                        code = c->dry ? cli__check_right(c, &writes, "PUT", &p->to.bucket, name.object)
+                                      : store(p, m, name.object);
+                if (!code && c->dry)
+                        cli__would(c, "pack", m->source, name.uri);
         }
         return code;
 }

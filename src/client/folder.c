@@ -37,6 +37,9 @@ enum orlop_code client_folder_show(struct orlop *h, const struct orlop_bucket *b
                 return client__error_of(ret_error, err_wrap(e, "response of the server"));
         ret->cached = !json_is_false(json_object_get(j, "cached"));
         ret->keeps_versions = !json_is_false(json_object_get(j, "keeps_versions"));
+        if (!str_copy(ret->redundancy, sizeof(ret->redundancy),
+                      json_str(json_object_get(j, "redundancy"))))
+                ret->redundancy[0] = '\0';
         return ORLOP_OK;
 }
 

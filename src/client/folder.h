@@ -8,6 +8,7 @@
 struct client_folder {
         bool cached;         /* the cluster has only copies of objects that others can write */
         bool keeps_versions; /* also if the user may not know */
+        char redundancy[16]; /* "3" or "4+2"; empty if the bucket has no such setting */
 };
 /* Requires the right to list the prefix. INVALID: the node runs release 0.8.0. */
 enum orlop_code client_folder_show(struct orlop *h, const struct orlop_bucket *b,

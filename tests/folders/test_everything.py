@@ -72,6 +72,7 @@ can {U} GET {D}/a.txt > yes
 bucket ls > {B}
 etl run unchanged {D}/ {H}/transformed/
 cat --etl unchanged {H}/transformed/b.txt > other
+etl run unchanged {H} {H}/whole/ --dry-run > whole/data/a.txt
 job ls > etl-bck
 """
 ELSEWHERE = {"run", "mount", "gateway warm"}  # these need a gateway or FUSE, and have their own test below

@@ -28,15 +28,15 @@ def folders(account):
     return {f"{each['bucket']}/{each['prefix']}": each["access"] for each in account.json("whoami")["folders"]}
 
 
-def test_three_facts_about_the_folder_and_no_more(admin, folder_user, bucket):
+def test_four_facts_about_the_folder_and_no_more(admin, folder_user, bucket):
     def setting(name, value):
         admin.orlop("bucket", "settings", "set", bucket, name, value)
 
-    assert show(folder_user, bucket, "team/") == {"cached": False, "keeps_versions": False, "expires_versions": False}
+    assert show(folder_user, bucket, "team/") == {"cached": False, "redundancy": "3", "keeps_versions": False, "expires_versions": False}
     setting("versioning", "on")
     rule = {"Status": "Enabled", "NoncurrentVersionExpiration": {"NoncurrentDays": 1}}
     setting("lifecycle", json.dumps({"Rules": [{**rule, "ID": folder, "Filter": {"Prefix": folder}} for folder in ("other-team/", "team/runs/")]}))
-    assert show(folder_user, bucket, "team/") == {"cached": False, "keeps_versions": True, "expires_versions": False}
+    assert show(folder_user, bucket, "team/") == {"cached": False, "redundancy": "3", "keeps_versions": True, "expires_versions": False}
     assert show(folder_user, bucket, "team/runs/1/")["expires_versions"]
     for other in (bucket, "other-team/"), (bucket, ""), (bucket, "team"), ("absent", "team/"):
         assert show(folder_user, *other) == 403
@@ -47,7 +47,7 @@ def test_three_facts_about_the_folder_and_no_more(admin, folder_user, bucket):
     assert show(folder_user, bucket, "team/", key) == 403 and show(folder_user, bucket, "team/runs/", key)["keeps_versions"]
     for action, left in ("s3:GetBucketVersioning", "expires_versions"), ("s3:GetLifecycleConfiguration", "keeps_versions"):
         setting("policy", policy(says("Deny", action, bucket, Principal={"AWS": folder_user.name})))
-        assert set(show(folder_user, bucket, "team/")) == {"cached", left}
+        assert set(show(folder_user, bucket, "team/")) == {"cached", "redundancy", left}
     setting("policy", policy(says("Deny", "s3:ListBucket", bucket, Principal="*")))
     assert show(folder_user, bucket, "team/") == 403
 
@@ -86,6 +86,45 @@ def test_a_move_to_a_name_without_its_scheme_is_refused(folder_user, bucket, tmp
     monkeypatch.chdir(tmp_path)
     folder_user.orlop("put", "-", f"ais://{bucket}/team/a")
     assert "is a local path" in folder_user.orlop("mv", f"ais://{bucket}/team/a", f"{bucket}/team/b", status=2).stderr
+
+
+@pytest.mark.same_user
+def test_a_dry_run_fails_where_the_user_may_not_write(admin, folder_user, bucket, tmp_path):
+    home = f"ais://{bucket}/team"
+    (tmp_path / "a").write_text("a")
+    folder_user.orlop("put", tmp_path / "a", f"{home}/in/a")
+    admin.orlop("mb", f"{bucket}-closed")
+    for *command, name in (("cp", f"{home}/in/a", "a"), ("mv", f"{home}/in/a", "a"), ("cp", "-r", f"{home}/in", ""),
+                           ("cp", tmp_path / "a", "a"), ("shard", "create", "--overwrite", tmp_path, "a.tar")):
+        assert f"{home}/out/" in folder_user.orlop(*command, f"{home}/out/{name}", "--dry-run").stdout
+        for folder, reason in ("-closed/team", "no permission"), ("/other-team", "no permission"), ("-absent/team", "not exist"):
+            done = folder_user.orlop(*command, f"ais://{bucket}{folder}/{name}", "--dry-run", status=None)
+            assert done.returncode and reason in done.stderr and folder not in done.stdout, done
+
+    denial = says("Deny", "s3:PutObject", f"{bucket}/team/out/closed/*", Principal="*")
+    admin.orlop("bucket", "settings", "set", bucket, "policy", policy(denial))
+    folder_user.orlop("put", tmp_path / "a", f"{home}/in/closed/b")
+    done = folder_user.orlop("cp", "-r", f"{home}/in/", f"{home}/out/", "--dry-run", status=4)
+    assert f"{home}/out/a" in done.stdout and f"{home}/out/closed/b" in done.stderr and "closed" not in done.stdout
+
+
+@pytest.mark.same_user
+def test_new_metadata_is_refused_before_the_copy(admin, folder_user, bucket):
+    source, copy = f"ais://{bucket}/team/a", f"ais://{bucket}/team/b"
+    folder_user.orlop("put", "-", source)
+    for command in "cp", "mv":
+        for option in "--content-type=text/csv", "--custom=a=b":
+            assert "UPDATE-OBJECT" in folder_user.orlop(command, source, copy, option, status=1).stderr
+    assert folder_user.orlop("ls", f"ais://{bucket}/team/").stdout == "team/a\n"
+    admin.orlop("role", "set", folder_user.name, f"--bucket={bucket}=rw,UPDATE-OBJECT")
+    folder_user.orlop("cp", source, copy, "--content-type=text/csv")
+    assert "text/csv" in folder_user.orlop("head", copy).stdout
+
+
+@pytest.mark.same_user
+def test_head_shows_the_redundancy(admin, folder_user, bucket):
+    folder_user.orlop("put", "-", uri := f"ais://{bucket}/team/a")
+    assert folder_user.json("head", uri)["redundancy"] == admin.json("head", uri)["redundancy"] == "3"
 
 
 @pytest.mark.parametrize("command", ["put -r", "cp -r", "sync", "shard create"])

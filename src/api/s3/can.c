@@ -440,7 +440,11 @@ struct err *api__can(struct api_req *r)
         struct str user = api_param(r, "user");
         struct auth_grant *grant;
         struct question about;
-        if (str_eq(user, STR("*")))
+        bool self;
+        TRY(api_param_bool(r, "self", &self));
+        if (self && r->grant != NULL)
+                user = str_of(r->grant->user);
+        else if (str_eq(user, STR("*")))
                 return list_everybody(r);
         if (user.n == 0)
                 return err_new(ERR_INVALID, "expecting a user, a bucket and a permission such as GET, PUT, DELETE-OBJECT or LIST-OBJECTS");

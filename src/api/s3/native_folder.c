@@ -32,6 +32,7 @@ struct err *api__folder_show(struct api_req *r)
         struct str prefix = api_param(r, "prefix");
         struct s3_rules rules;
         struct json_w w;
+        char redundancy[24];
         TRY(api_permit_prefix(r, &r->bck, prefix, ACCESS_LIST));
         r->itself = r->looks = true;
         TRY(api__find_bucket(r));
@@ -40,6 +41,8 @@ struct err *api__folder_show(struct api_req *r)
         api__json(r, &w, &out);
         jw_object(&w, NULL);
         jw_bool(&w, "cached", bucket_is_cache(b) || b->props.backend_bck.name[0] != '\0');
+        if (b->props.redundancy > 0)
+                jw_cstr(&w, "redundancy", bucket_redundancy_text(&b->props, redundancy));
         write_unless_denied(r, &w, "s3:GetBucketVersioning", "keeps_versions",
                             bucket_versions(&b->props) == VERSIONS_ON);
         write_unless_denied(r, &w, "s3:GetLifecycleConfiguration", "expires_versions",
