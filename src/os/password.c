@@ -4,11 +4,13 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/kdf.h>
+#include <stdlib.h>
 
 #include "base/hash.h"
 #include "os/random.h"
 
 #define LOG_N 15u
+#define TEST_LOG_N 8u
 #define R 8u
 #define P 1u
 #define SALT 16u
@@ -19,6 +21,18 @@ struct scrypt {
         unsigned log_n, r, p;
         unsigned char salt[SALT], hash[HASH];
 };
+
+/* Those of a new text. The tests create hundreds of users, and ask for cheap ones.
+ * A build without the fault layer ignores that. */
+static struct scrypt parameters(void)
+{
+        struct scrypt s = { .log_n = LOG_N, .r = R, .p = P };
+#if ORLOP_FAULTS
+        if (str_eq(str_of(getenv("ORLOP_TEST_PASSWORDS")), STR("weak")))
+                s.log_n = TEST_LOG_N;
+#endif
+        return s;
+}
 
 static bool run(struct str password, const struct scrypt *s, unsigned char out[static HASH])
 {
@@ -36,7 +50,7 @@ static void format(const struct scrypt *s, char ret[static PASSWORD_TEXT_MAX])
 
 void password_unusable(char ret[static PASSWORD_TEXT_MAX])
 {
-        struct scrypt s = { .log_n = LOG_N, .r = R, .p = P };
+        struct scrypt s = parameters();
         random_bytes(s.salt, SALT);
         random_bytes(s.hash, HASH);
         format(&s, ret);
@@ -58,7 +72,7 @@ struct err *password_require_support(void)
 
 struct err *password_hash(struct str password, char ret[static PASSWORD_TEXT_MAX])
 {
-        struct scrypt s = { .log_n = LOG_N, .r = R, .p = P };
+        struct scrypt s = parameters();
         if (password.n == 0 || password.n > PASSWORD_MAX)
                 return err_new(ERR_INVALID, "a password has 1 to %d bytes", PASSWORD_MAX);
         TRY(password_require_support());
@@ -90,11 +104,11 @@ static bool parse(struct str text, struct scrypt *ret)
 
 bool password_check(struct str password, struct str text)
 {
-        struct scrypt s = { .log_n = LOG_N, .r = R, .p = P };
+        struct scrypt s = parameters();
         unsigned char out[HASH];
         bool known = parse(text, &s);
         if (!known)
-                s = (struct scrypt){ .log_n = LOG_N, .r = R, .p = P };
+                s = parameters();
         bool same = password.n <= PASSWORD_MAX && run(password, &s, out) && hash_equal_ct(out, s.hash, HASH);
         return known && same;
 }

@@ -113,7 +113,7 @@ class Account:
         return account
 
     def give_folder(self, account, *buckets):
-        """Replaces a user's rights with the folder team/ of these buckets. A new user costs much more: the password is hashed twice."""
+        """Replaces a user's rights with the folder team/ of these buckets."""
         account.folder = "team/"
         self.orlop("role", "set", account.name, *(f"--prefix={bucket}/{account.folder}=rw" for bucket in buckets))
 

@@ -30,6 +30,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 BINARY = str(pathlib.Path(os.environ.get("ORLOPD", ROOT / "build/release/orlopd")).resolve())
 # Sanitized daemons on busy machines are slow; only a hang reaches this.
 PATIENCE = float(os.environ.get("PATIENCE", "60"))
+CHEAP_PASSWORDS = {"ORLOP_TEST_PASSWORDS": "weak"}  # A real hash takes 0.3 CPU seconds.
 READY = re.compile(r"ready (https?://\S+?)/?$")
 DECLARED_DOWN = "is down: it has stopped or sends no heartbeats"
 LEAVES = re.compile(r"was asked to leave the cluster|was removed from its cluster")
@@ -158,6 +159,11 @@ class WrongResult(AssertionError):
     """Wrong data, or a broken invariant. It ends every wait, whatever `despite` says."""
 
 
+def is_blocked(pid: int) -> bool:
+    """Whether the main thread of a process waits in a system call, and not for the CPU or a disk."""
+    return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] == "S"
+
+
 def until[T](what: str, condition: Callable[[], T | None], timeout: float | None = None,
              every: float = 0.1, despite: type[AssertionError] = Unavailable) -> T:
     """Waits for condition() to give something true, and returns it.
@@ -236,7 +242,7 @@ class Node:
             dirs = [self.base / f"mp{i + 1}" for i in range(dirs)]
         self.dirs = [pathlib.Path(d) for d in dirs]
         self.host, self.port = host, port or free_port()
-        self.env = {**os.environ, **(env or {})}
+        self.env = {**CHEAP_PASSWORDS, **os.environ, **(env or {})}
         self.args, self.prefix = list(args), list(prefix)
         self.spawn, self.binary = spawn or self._spawn, binary
         self.closes = closes
