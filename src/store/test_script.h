@@ -47,8 +47,12 @@ static const char *const object_names[OBJECTS] = { "zero", "dir/one", "two", "di
 
 static struct str data_of(unsigned seed, size_t n, char *buf)
 {
-        for (size_t i = 0; i < n; i++)
+        /* The bytes repeat, and a loop over all of them is slow under a sanitizer. */
+        size_t done = MIN(n, (size_t)7 * 256);
+        for (size_t i = 0; i < done; i++)
                 buf[i] = (char)(seed * 31 + i / 7);
+        for (; done < n; done *= 2)
+                memcpy(buf + done, buf, MIN(done, n - done));
         return (struct str){ buf, n };
 }
 

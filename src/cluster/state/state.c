@@ -91,6 +91,15 @@ struct err *cluster__state_mountpaths_set(struct state *s, const struct cluster_
         return NULL;
 }
 
+/* `members` has space for at least so many, so that adding many members copies few. */
+static size_t member_room(size_t count)
+{
+        size_t room = 1;
+        while (room < count)
+                room *= 2;
+        return room;
+}
+
 struct err *cluster__state_clone(const struct state *s, struct state *ret)
 {
         struct state to = *s;
@@ -107,7 +116,7 @@ struct err *cluster__state_clone(const struct state *s, struct state *ret)
                 e = mountpaths_copy(s->mountpaths, s->mountpath_count, &to.mountpaths);
         if (!e) {
                 to.mountpath_count = s->mountpath_count;
-                to.members = calloc((size_t)s->member_count + 1, sizeof(*to.members));
+                to.members = calloc(member_room(s->member_count), sizeof(*to.members));
                 if (!to.members)
                         e = err_static(ERR_NO_MEMORY);
         }
@@ -168,7 +177,10 @@ struct err *cluster__state_member_put(struct state *s, const struct member *m)
                 *have = *m;
                 return NULL;
         }
-        struct member *grown = realloc(s->members, ((size_t)s->member_count + 1) * sizeof(*grown));
+        size_t room = member_room((size_t)s->member_count + 1);
+        struct member *grown = s->members;
+        if (!grown || room > member_room(s->member_count))
+                grown = realloc(s->members, room * sizeof(*grown));
         if (!grown)
                 return err_static(ERR_NO_MEMORY);
         s->members = grown;
