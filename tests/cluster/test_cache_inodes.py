@@ -16,11 +16,11 @@ import pytest
 
 from lib import loopfs, sick
 from lib.cluster import Cluster
-from lib.node import free_port, skip, until
+from lib.node import PATIENCE, free_port, skip, until
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clouds"))
 import azure_double
-from double import Blob, Double
+from double import Blob, Delayed, Double
 from place import azure_environment
 
 INODES, RESERVE, WRITERS = 1024, 128, 8
@@ -195,8 +195,9 @@ def test_an_eviction_ends_when_writes_have_taken_its_space(tmp_path, monkeypatch
 
 
 @pytest.fixture
-def held_by_readers():
+def held_by_readers(monkeypatch):
     """A node whose cache takes most of the disk, and a function that ends the slow reads of all that data."""
+    monkeypatch.setenv("ORLOP_LOG_LEVEL", "debug")
     objects = dict.fromkeys("abcd", os.urandom(28 << 20))
     with cluster(1, 200, None, objects, faults=True) as (c, _), c.wire(timeout=60) as w, ThreadPoolExecutor(4) as pool:
         w.expect(w.create_bucket("data"))
@@ -259,6 +260,33 @@ def test_a_stopping_node_responds_to_waiting_writes(held_by_readers):
         link.close()
         finish()
         assert stopped.result() == 0
+
+
+def test_a_waiting_write_makes_way_for_an_epoch(held_by_readers):
+    """The epoch of a join is late, because a delete waits for the cloud."""
+    c, w, finish = held_by_readers
+    log = c.members[0].log
+    c.cloud.put("source", "slow", Blob(SMALL))
+    c.cloud.delayed.append(late := Delayed("DELETE .*/slow$", breaks=False))
+
+    def is_interrupted():
+        with contextlib.closing(announce_write(c, 80 << 20)) as link:
+            assert link.getresponse().status == 503
+        return "stops waiting for an eviction, because an epoch is late" in log()
+
+    with ThreadPoolExecutor(2) as pool:
+        try:
+            delete = pool.submit(w.request, "DELETE", "/v1/objects/source/slow?provider=azure")
+            assert late.held.wait(PATIENCE)
+            write = pool.submit(until, "an interrupted wait", is_interrupted, every=0)
+            until("a waiting write", lambda: "a write waits for an eviction" in log())
+            c.join()
+            write.result()
+        finally:
+            late.go.set()
+        delete.result()
+    w.expect(w.put("data", "small", SMALL))
+    finish()
 
 
 def test_fills_in_progress_leave_inodes_to_writes():

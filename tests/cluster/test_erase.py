@@ -4,10 +4,13 @@ import os
 import re
 import shutil
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from botocore.exceptions import ClientError
 
+from lib.accounts import admin_of
+from lib.cluster import Cluster
 from lib.node import until
 
 ERASE = "job", "start", "cleanup-store", "--erase", "--wait"
@@ -144,6 +147,29 @@ def test_an_erase_names_what_a_change_of_disks_has_left(cluster, admin):
     admin.orlop("bucket", "purge", "--all", "--force")
     admin.orlop(*ERASE)
     assert files_with(cluster.root, b"private-data") == []
+
+
+def test_an_erase_reaches_a_target_before_the_purge(tmp_path):
+    cluster = Cluster(0, 0, both=3, secure=True, faults=False)
+    late, release = cluster.members[2], tmp_path / "release"
+    late.env.update(ORLOP_FAULT="point:cluster.publish.fewer_buckets:1:hold", ORLOP_FAULT_RELEASE=str(release),
+                    ORLOP_LOG_LEVEL="debug")
+    with cluster, ThreadPoolExecutor(1) as pool:
+        admin = admin_of(cluster.rebalanced())
+        admin.orlop("config", "set", "space.keep_removed=1h")
+        admin.orlop("bucket", "create", "ais://purged")
+        admin.orlop("put", "-", "ais://purged/a", stdin="private-data")
+        admin.orlop("bucket", "rm", "--force", "ais://purged")
+        try:
+            admin.orlop("bucket", "purge", "--all", "--force")
+            until("the late target", lambda: "held at the fault point" in late.log())
+            erase = pool.submit(admin.orlop, *ERASE)
+            until("the erase", lambda: "an erase waits for the latest" in late.log() or erase.done())
+            assert not erase.done(), erase.result()
+        finally:
+            release.touch()
+        erase.result()
+        assert files_with(cluster.root, b"private-data") == []
 
 
 @pytest.mark.parametrize("redundancy", [1, 3])

@@ -12,6 +12,7 @@
 #include "cluster/state/publish.h"
 #include "cluster/state/state.h"
 #include "os/clock.h"
+#include "os/fault.h"
 
 struct feed_item {
         struct feed_item *next;
@@ -137,6 +138,8 @@ static struct err *publish_item(struct many *m, const struct feed_item *i)
                 cluster__prepared_fini(&p);
                 return e;
         }
+        if (fault_on && p.snapshot->bucket_count < c->current->bucket_count)
+                err_free(fault_point("cluster.publish.fewer_buckets"));
         e = cluster__state_store(c, &p.table, p.index, STATE_FOLLOWED);
         if (e) {
                 cluster__prepared_fini(&p);

@@ -71,6 +71,7 @@ static struct err *check_retained(struct node *n)
 static struct err *prepare_erase(struct job *j)
 {
         /* The job can reach this target before the removal or purge that preceded it. */
+        log_debug("an erase waits for the latest cluster metadata");
         TRY(cluster_sync(job_node(j)->cluster, clock_mono_ns() + 30 * NS_PER_SEC));
         TRY(check_erasable(job_node(j)));
         TRY(check_retained(job_node(j)));
