@@ -6,7 +6,6 @@ import os
 import pickle
 import shutil
 import subprocess
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -15,6 +14,7 @@ from torch.utils.data import DataLoader
 
 import orlop
 import orlop.torch as ot
+from lib.node import is_blocked
 from lib.orlop import ROOT, Cluster, Node, free_port, make_cert, scratch, until
 from lib.tokens import token
 from orlop._client import _streams
@@ -181,6 +181,6 @@ def test_the_command_waits_if_asked_to():
         "ORLOP_RETRY": "1m",
     }
     command = subprocess.Popen([COMMAND, "bucket", "create", "b"], env=environment)
-    time.sleep(0.3)  # if the command has not failed once by then, it passes as well
+    until("the pause after a failed connection", lambda: is_blocked(command.pid))
     with late:
         assert command.wait() == 0
