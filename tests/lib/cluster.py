@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from lib import idle, past, tokens
+from lib import idle, tokens
 from lib.network import Network, need_namespaces
 from lib.node import (
     BINARY,
@@ -272,6 +272,8 @@ class Cluster:
             print("\n".join(m.log().splitlines()[-25:]), file=sys.stderr)
 
     def start(self) -> Cluster:
+        from lib import past  # It reads src/, which a transformer that imports this module cannot see.
+
         try:
             if self.netns:
                 self.network = Network(self.base, self.net, self.mtu)

@@ -47,6 +47,14 @@ def test_the_pieces_of_members_bypass_the_page_cache(six):
     assert batch(six, owner, "sliced", shuffled(MEMBERS, 2), "shard.tar").cached < 0.3
 
 
+def content_of(path, above=0):
+    """Nothing for a smaller file, and for one that the node has just deleted after an earlier test's repair or conversion."""
+    try:
+        return path.read_bytes() if path.stat().st_size > above else b""
+    except FileNotFoundError:
+        return b""
+
+
 def segments(member):
     """For each connection that the node has opened to another: the TCP segments with data that it has received and sent, and the bytes received."""
     ports = " or ".join(f"dport = {m.cluster_port}" for m in member.cluster.members)
@@ -88,7 +96,7 @@ def test_a_damaged_slice_is_logged_and_repaired_but_not_sent(six, reader, index)
     """Slice 0 is at the owner, which reads it itself."""
     bucket, data, before = f"{reader}-{index}", DATA[7:7 + 2 * MIB], data_files(six)
     objects = fill(six, bucket, "4+2", {f"of-{bucket}": data})
-    (file,) = (path for path in data_files(six) - before if data[index * 64 * KIB:][:64 * KIB] in path.read_bytes())
+    (file,) = (path for path in data_files(six) - before if data[index * 64 * KIB:][:64 * KIB] in content_of(path))
     (holder,) = (m for m in six.members if file.is_relative_to(m.dir))
     flip(file, 300 * KIB)
     make_cold(six)
@@ -121,7 +129,7 @@ def test_with_a_target_down_no_read_searches_for_slices(six):
     """This test stops a node, so it is the last. Of four pieces, the owner has one, requests two, and decodes one from three
     requests. With a wrong guess and a survey, they would take about 20 requests."""
     owner, second = owner_of(six, "sliced", "shard.tar"), SHARD["shard.tar"][64 * KIB:128 * KIB]
-    (file,) = (path for path in data_files(six) if path.stat().st_size > 2 * MIB and second in path.read_bytes())
+    (file,) = (path for path in data_files(six) if second in content_of(path, 2 * MIB))
     (victim,) = (m for m in six.members if file.is_relative_to(m.dir))
     assert victim is not owner and victim.stop() == 0
     until("the owner's new map", lambda: len(owner.ask("/v1/daemon?what=smap")["tmap"]) == 5)

@@ -34,7 +34,7 @@ enum cell_event {
 static const char *const write_table[] = {
         /*                     stays  before during after  commit killed disk   lost */
         "object inline owner   +00022 +11125 +11125 +11125 +00022 ?00000 +00022 +00022",
-        "object short  owner   +02020 +13123 +13123 +13123 +02020 ?00000 +04022 +02020",
+        "object short  owner   +00022 +13123 +13123 +13123 +00022 ?00000 +02022 +00022",
         "object copies owner   +02020 +15125 +15125 +15125 +02020 ?02000 +04022 +02020",
         "object copies holder  +12120 >10000 +14025 +14025 +14127 +13022 +24222 ?12120",
         "object copies other   +13120 >10000 +25126 +25126 +25228 +23122 +26223 ?13120",
@@ -44,7 +44,7 @@ static const char *const write_table[] = {
         "object slices other   +13110 >10000 +25119 +25119 +25219 +25118 +26212 ?13110",
         "object slices gateway +13110 >10000 +2611a +2611a +2621a +26119 +26212 ?13110",
         "part   inline owner   +00020 +11128 +11128 +11128 +00020 ?00000 +00020 +00020",
-        "part   short  owner   +02020 +13126 +13126 +13126 +02020 ?00000 +04022 +02020",
+        "part   short  owner   +00020 +13126 +13126 +13126 +00020 ?00000 +02020 +00020",
         "part   copies owner   +02020 +15128 +15128 +15128 +02020 ?02000 +04022 +02020",
         "part   copies holder  +12120 >10000 +14028 +14028 +1412a +13024 +24222 ?12120",
         "part   copies other   +13120 >10000 +25129 +25129 +2522b +23124 +26223 ?13120",
@@ -54,11 +54,11 @@ static const char *const write_table[] = {
         "part   slices other   +13110 >10000 +2511b +2511b +2521b +25119 +26212 ?13110",
         "part   slices gateway +13110 >10000 +2611c +2611c +2621c +2611a +26212 ?13110",
         "append inline owner   +00020 +11128 +11128 +11128 +00020 ?00000 +00020 +00020",
-        "append short  owner   +02020 +13126 +13126 +13126 +02020 ?00000 +04022 +02020",
+        "append short  owner   +00020 +13126 +13126 +13126 +00020 ?00000 +02020 +00020",
         "append copies owner   +02020 +13126 +13126 +13126 +02020 ?00000 +04022 +02020",
         "append slices owner   +02010 +13114 +13114 +13114 +02010 ?00000 +04010 +02010",
         "copy   inline owner   +00022 <00000 <00000 <00000 +00022 <00000 ?00002 +00022",
-        "copy   short  owner   +02020 <00000 <00000 <00000 +02020 ?00000 ?02002 +02020",
+        "copy   short  owner   +00022 <00000 <00000 <00000 +00022 <00000 ?00002 +00022",
         "copy   copies owner   +02020 <00000 <00000 <00000 +02020 ?00000 ?02002 +02020",
         "copy   slices owner   +02010 <02000 <02000 <02000 +02010 <02000 <02000 +02010",
 };
@@ -190,6 +190,8 @@ static void prepare_cell(void)
         static const size_t sizes[] = { SMALL_MAX / 2, SMALL_MAX + 1, SLICED_SIZE, SLICED_SIZE };
         struct flow_append empty;
         start(4, cell.data == SLICES ? 2 : 3, cell.data == SLICES ? 2 : 0, true);
+        w.level = FEATURE_LEVEL; /* The seed has chosen one, and the calls depend on it. */
+        world_inform_all();
         world_add_uploads();
         cell.writer = (struct cluster *[]){ A, B, D, &w.t[4] }[cell.node];
         cell.body = (struct pending){ .append = cell.kind == AN_APPEND,
