@@ -12,7 +12,6 @@ import pytest
 
 from lib.node import PATIENCE, until
 
-pytestmark = pytest.mark.same_user
 GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs/deploy/measuring.md"
 QUICK = ("--size=16MiB", "--large=1MiB", "--time=300ms", "--jobs=4")
 TESTS = ["small write", "small read", "small batches", "large write", "large read", "large reread",

@@ -13,7 +13,6 @@ from lib.node import PATIENCE, free_port, until
 from lib.small_disks import MIB, small_cluster
 from test_bench import assert_empty, counters, results, start
 
-pytestmark = pytest.mark.same_user
 HUGE = ("--only=large", "--large=1MiB", "--size=2TiB")
 TINY = ("--only=small", "--size=16KiB", "--time=1ms")
 

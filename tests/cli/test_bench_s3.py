@@ -6,12 +6,9 @@ import signal
 import subprocess
 import threading
 
-import pytest
-
 from lib.node import PATIENCE, free_port, until
 from test_bench import QUICK, TESTS, assert_empty, assert_reads_match, counters, results
 
-pytestmark = pytest.mark.same_user
 S3_TESTS = [test for test in TESTS if "batches" not in test]
 
 
