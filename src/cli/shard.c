@@ -439,7 +439,8 @@ static int create(struct packing *p, const struct cli_args *a)
                 struct shard_name name;
                 name_shard(p, m->shard, &name);
                 if (!previous || previous->shard != m->shard)
-                        code = c->dry ? cli__check_right(c, &writes, "PUT", &p->to.bucket, name.object)
+                        code = c->dry ? cli__check_right(c, &writes, "PUT", &p->to.bucket,
+                                                         name.object)
                                       : store(p, m, name.object);
                 if (!code && c->dry)
                         cli__would(c, "pack", m->source, name.uri);

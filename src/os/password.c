@@ -22,7 +22,7 @@ struct scrypt {
         unsigned char salt[SALT], hash[HASH];
 };
 
-/* Those of a new text. The tests create hundreds of users, and ask for cheap ones.
+/* The parameters of a new text. The tests create hundreds of users, and ask for cheap ones.
  * A build without the fault layer ignores that. */
 static struct scrypt parameters(void)
 {

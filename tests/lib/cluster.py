@@ -272,7 +272,7 @@ class Cluster:
             print("\n".join(m.log().splitlines()[-25:]), file=sys.stderr)
 
     def start(self) -> Cluster:
-        from lib import past  # It reads src/, which a transformer that imports this module cannot see.
+        from lib import past  # That module reads src/, which a sandboxed transformer cannot see.
 
         try:
             if self.netns:

@@ -58,7 +58,8 @@ static struct err *retry(struct store *s, const struct space_wait *w, space_atte
                         return e;
                 err_free(e);
                 if (w->interrupted)
-                        log_debug("a write stops waiting for an eviction, because an epoch is late");
+                        log_debug(
+                                "a write stops waiting for an eviction, because an epoch is late");
                 if (w->interrupted || disks_are_changing(s) || stop_node_has_begun())
                         break;
                 store__trash_kick(s);
