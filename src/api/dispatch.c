@@ -13,6 +13,7 @@
 #include "api/hub/hub.h"
 #include "api/objects/conditions.h"
 #include "api/objects/objects.h"
+#include "api/page_routes.h"
 #include "api/request/access.h"
 #include "api/request/ask.h"
 #include "api/request/author.h"
@@ -346,10 +347,26 @@ struct err *api__dispatch(struct api_req *r)
         return dispatch(r, false);
 }
 
-struct err *api__locate(struct api_req *r)
+static struct err *locate(struct api_req *r)
 {
         return dispatch(r, true);
 }
+
+static struct err *locate_page(struct api_req *r)
+{
+        return api__locate_page(r, locate);
+}
+
+static struct err *store_page(struct api_req *r)
+{
+        return api__store_page(r, api__dispatch);
+}
+
+const struct api_route api_routes_pages[] = {
+        { HTTP_POST, "pages", NULL, NEED_TOKEN, 0, locate_page, DOES_WRITE },
+        { HTTP_PUT, "pages", NULL, NEED_NO_TOKEN, 0, store_page, DOES_WRITE },
+        { .fn = NULL },
+};
 
 /* Answers a request that asks where a PUT would be redirected (docs/format/redirect.md). False: it
  * is another request. A gateway never redirects a PUT, and would pass this one on. */
@@ -364,7 +381,7 @@ static bool locate_put(struct api_req *r)
                 return false;
         rq->method = HTTP_PUT;
         rq->body_length = length;
-        struct err *e = api__locate(r);
+        struct err *e = locate(r);
         if (e == NULL && rs->status != 307)
                 api_reply_empty(r, 204);
         else

@@ -12,7 +12,5 @@ void api__core_refuse(void *ctx, struct http_req *rq, struct http_resp *rs, enum
 /* Runs a request that is ready (internal and caller set) from its target to its answer; on error rs
  * is not an answer yet. */
 MUST_CHECK struct err *api__dispatch(struct api_req *r);
-/* The same for a PUT without its data, as far as its redirect. Without one, the status stays 0, and the PUT is not counted. */
-MUST_CHECK struct err *api__locate(struct api_req *r);
 
 #endif

@@ -3,7 +3,8 @@
  * Each PUT is a member: a request without a connection, which dispatch.c judges, counts and handles like any other.
  * POST only locates its members. PUT also gives them their data, which waits in memory until the members commit together.
  * Without spare memory, a member is stored as its data arrives. If the body ends early, the waiting members fail. */
-#include "api/dispatch.h"
+#include "api/page_routes.h"
+
 #include "api/request/ask.h"
 #include "api/request/audit.h"
 #include "api/request/author.h"
@@ -12,7 +13,6 @@
 #include "api/request/rates.h"
 #include "api/request/redirect.h"
 #include "api/request/reply.h"
-#include "api/route.h"
 #include "flow/object/page.h"
 #include "flow/object/put_page.h"
 #include "net/http_sequence.h"
@@ -40,6 +40,7 @@ struct member {
 /* In the arena of its request, and owned by the worker that has the request. */
 struct page {
         struct api_req *r;
+        api_handler_fn *dispatch;
         struct str *responses; /* of all members so far */
         unsigned count, max;
         struct api_part *last;
@@ -200,7 +201,8 @@ static void keep_response(struct page *p, struct member *m)
 /* ---- the page ---- */
 
 /* The ring of a required audit log has room for one line of each request in progress, and not for a page's. */
-static struct err *page_new(struct api_req *r, unsigned max, struct page **ret)
+static struct err *page_new(struct api_req *r, api_handler_fn *dispatch, unsigned max,
+                            struct page **ret)
 {
         if (r->nitems != 1)
                 return api__bad_uri(r);
@@ -214,7 +216,7 @@ static struct err *page_new(struct api_req *r, unsigned max, struct page **ret)
         struct str *responses = arena_zalloc(r->arena, max * sizeof(*responses));
         if (p == NULL || responses == NULL)
                 return err_static(ERR_NO_MEMORY);
-        *p = (struct page){ .r = r, .responses = responses, .max = max };
+        *p = (struct page){ .r = r, .dispatch = dispatch, .responses = responses, .max = max };
         r->why = "each object is judged by itself";
         *ret = p;
         return NULL;
@@ -260,7 +262,7 @@ static const struct cluster_node *target_for_page(struct api_req *r)
 static void locate_member(struct page *p, bool *is_limited)
 {
         struct member *m = p->current;
-        struct err *e = *is_limited ? NULL : api__locate(m->r);
+        struct err *e = *is_limited ? NULL : p->dispatch(m->r);
         const struct cluster_node *target =
                 e == NULL && !*is_limited ? target_for_page(m->r) : NULL;
         if (target != NULL)
@@ -275,13 +277,14 @@ static void locate_member(struct page *p, bool *is_limited)
         p->current = NULL;
 }
 
-static struct err *locate_page(struct api_req *r)
+struct err *api__locate_page(struct api_req *r, api_handler_fn *locate)
 {
         struct page *p = NULL;
         struct str in;
         struct err *e = NULL;
         bool is_limited = false;
-        TRY(page_new(r, LOCATED_MAX, &p));
+        TRY(page_new(r, locate, LOCATED_MAX, &p));
+        ASSERT(p != NULL);
         TRY(http_req_read_all(r->rq, CONTROL_BODY_MAX, &in));
         TRY(api_reserve(r, 8 * in.n + (size_t)LOCATED_COST * MIN(LOCATED_MAX, in.n / 64)));
         while (e == NULL && in.n > 0) {
@@ -381,7 +384,7 @@ static struct err *begin_member(struct page *p, struct member *m)
                 commit_waiting(p);
                 m->r->in_memory = fits && reserve_data(p, m);
         }
-        struct err *e = api__dispatch(m->r);
+        struct err *e = p->dispatch(m->r);
         rates_charge(p->r->api->rates, m->rq.about.charge, m->rq.about.ncharge, m->left);
         ASSERT(e == NULL || m->r->take == NULL);
         struct err *refusal = e != NULL && m->r->may == 0 && m->r->grant == NULL
@@ -470,19 +473,13 @@ static struct err *redirect_page(struct api_req *r, struct str id)
                                                                 : err_static(ERR_URI_TOO_LONG);
 }
 
-static struct err *store_page(struct api_req *r)
+struct err *api__store_page(struct api_req *r, api_handler_fn *dispatch)
 {
         struct page *p = NULL;
         struct str id = api_param(r, "tid");
-        TRY(page_new(r, FLOW_PAGE_MAX, &p));
+        TRY(page_new(r, dispatch, FLOW_PAGE_MAX, &p));
         if (r->snap->target == NULL || !str_eq(id, str_of(r->snap->target->id)))
                 return redirect_page(r, id);
         r->role_target = true;
         return api__body_take(r, take_page, end_page, p);
 }
-
-const struct api_route api_routes_pages[] = {
-        { HTTP_POST, "pages", NULL, NEED_TOKEN, 0, locate_page, DOES_WRITE },
-        { HTTP_PUT, "pages", NULL, NEED_NO_TOKEN, 0, store_page, DOES_WRITE },
-        { .fn = NULL },
-};

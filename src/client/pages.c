@@ -292,7 +292,8 @@ static void send_page(struct uploading *u, struct located *first)
         if (!e)
                 return;
         pause_pages(u->h);
-        for (struct located *x = first; x < u->list + u->n; x++) /* the owner's next pages would fail too */
+        /* The owner's next pages would fail too. */
+        for (struct located *x = first; x < u->list + u->n; x++)
                 if (str_eq(x->target, target))
                         x->target = STR_NONE;
 }
