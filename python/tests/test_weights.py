@@ -31,7 +31,7 @@ from lib.cluster import Cluster
 from lib.fixtures import Account
 from lib.node import PATIENCE
 from orlop._client import _streams
-from orlop._saving import _dcp_storage, _weights
+from orlop._saving import _dcp_reading, _dcp_storage, _weights
 from orlop.checkpoints import download, mark, newest
 
 PART = 1 << 18
@@ -319,6 +319,26 @@ def test_a_rank_reads_its_part_through_its_planner(run, reads, offsets, sizes):
     load("dcp", zeros(state), run, planner=Planner())
     assert_same(parts, {key: value.narrow(0, offsets[0], sizes[0]).narrow(1, offsets[1], sizes[1]) for key, value in state.items()})
     assert max(reads) <= PART and sum(reads) < 2 * 1.05 * sizes[0] * 4096
+
+
+def test_a_distributed_load_reaches_the_cpu_without_a_copy(run, monkeypatch):
+    save("dcp", state := {str(n): torch.rand(n, PART // 12) for n in range(1, 8)}, run)
+    monkeypatch.setattr(_dcp_reading.Loading, "_destination", lambda *_: pytest.fail("a buffer was used"))
+    flat = torch.zeros(30, PART // 12)
+    into = dict(zip(state, flat[1:-1].split(list(range(1, 8))), strict=True))
+    stale = (torch.ones(1, requires_grad=True) * flat).sum()
+    load("dcp", dict(into), run)
+    assert_same(into, state)
+    assert not flat[0].any() and not flat[-1].any()
+    with pytest.raises(RuntimeError, match="modified by an inplace operation"):
+        stale.backward()
+
+
+def test_tied_weights_get_one_whole_tensor(run, monkeypatch):
+    save("dcp", state := {key: torch.rand(600, 1024) for key in "ab"}, run)
+    monkeypatch.setattr(_dcp_reading, "_straight", lambda *_: pytest.fail("two items were written at once"))
+    load("dcp", dict.fromkeys(state, tied := torch.zeros(600, 1024)), run)
+    assert any(torch.equal(tied, value) for value in state.values())
 
 
 def test_a_truncated_file_of_a_checkpoint(run):

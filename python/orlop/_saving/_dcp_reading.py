@@ -1,9 +1,10 @@
 """Reads the items of a load plan of torch.distributed.checkpoint in parallel.
 
-An item is a range of a file, in the format of torch.save(). Neighboring items of up to one part are fetched together, and
+An item is a range of a file, in the format of torch.save(). Small neighboring items are fetched together, and
 PyTorch decodes them. Of a larger tensor, PyTorch decodes only the two ends, which say where its elements are. The wanted
 elements then go to the destination part by part, so no whole copy of the tensor is in memory.
-The planner is called on the caller's thread, for one item after the other, as PyTorch's own reader calls it.
+The planner is called on the caller's thread, for one item after the other, as PyTorch's own reader calls it. Only the
+default planner is called ahead, so that several tensors on the CPU can receive their ranges at once, without a buffer.
 """
 
 from __future__ import annotations
@@ -11,11 +12,13 @@ from __future__ import annotations
 import io
 import sys
 import zipfile
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
 import torch
+from torch.distributed.checkpoint import DefaultLoadPlanner
 from torch.distributed.checkpoint.planner import LoadItemType, LoadPlanner, ReadItem
 
 from .._client import _streams
@@ -35,8 +38,8 @@ class _Item(NamedTuple):
     extensions: Sequence[str]
 
     @property
-    def is_large(self) -> bool:
-        return self.stop - self.start > _streams.PART
+    def size(self) -> int:
+        return self.stop - self.start
 
 
 class _Fetched(io.RawIOBase):
@@ -66,8 +69,7 @@ class _Fetched(io.RawIOBase):
 
 
 def _ends(item: _Item) -> _Fetched:
-    size = item.stop - item.start
-    return _Fetched(size, {at: memoryview(item.version.fetch(item.start + at, item.start + at + _END)) for at in (0, size - _END)})
+    return _Fetched(item.size, {at: memoryview(item.version.fetch(item.start + at, item.start + at + _END)) for at in (0, item.size - _END)})
 
 
 def _is_ordinary(tensor: Any) -> bool:
@@ -117,6 +119,14 @@ def _slices(tensor: torch.Tensor, cuts: _Cuts = ()) -> Iterator[tuple[torch.Tens
         yield from _slices(tensor.narrow(*cut), (*cuts, cut))
 
 
+def _straight(item: _Item, source: torch.Tensor, start: int, destination: torch.Tensor) -> Iterator[Read]:
+    start += int(source.storage_offset()) * source.itemsize
+    data = destination.as_strided([destination.numel()], [1]).view(torch.uint8)
+    for at in range(0, len(data), _streams.PART):
+        piece = data[at : at + _streams.PART]
+        yield Read(item.version, start + at, len(piece), into=piece)
+
+
 class Loading:
     """One call of read_data(). `transforms` are the reader's extensions, such as compression."""
 
@@ -135,23 +145,47 @@ class Loading:
                     raise Damaged(f"{version.uri} has {version.size} bytes, but the checkpoint's metadata requires {stop}")
                 item = _Item(request, version, place.offset, stop, place.transform_descriptors or ())
                 files.setdefault(place.relative_path, []).append(item)
-            large = [item for items in files.values() for item in items if item.is_large]
+            every = [item for items in files.values() for item in items]
+            large = [item for item in every if item.size > _streams.PART // 4]  # Below that, two more requests cost more than a copy.
             plain = [item for item in large if item.request.type == LoadItemType.TENSOR and not item.extensions]
-            layouts = {id(item): _layout(item, ends) for item, ends in zip(plain, pool.map(_ends, plain), strict=True)}
+            found = {id(item): _layout(item, ends) for item, ends in zip(plain, pool.map(_ends, plain), strict=True)}
+        layouts = {key: layout for key, layout in found.items() if layout}
+        direct = self._direct(every, layouts)
 
         def reads() -> Iterator[Read]:
             for items in files.values():
-                small = ((item.start, item.stop, item) for item in items if not item.is_large)
-                for start, stop, some in runs(small, _streams.PART):
+                whole = ((item.start, item.stop, item) for item in items if id(item) not in layouts and item.size <= _streams.PART)
+                for start, stop, some in runs(whole, _streams.PART):
                     yield Read(some[0].version, start, stop - start, partial(self._deliver_run, some, start))
-            for item in large:
-                if layout := layouts.get(id(item)):
-                    yield from self._in_slices(item, *layout)
+            for item in plain:
+                if id(item) in direct:
+                    yield from _straight(item, *layouts[id(item)], direct[id(item)])
+                elif id(item) in layouts:
+                    yield from self._in_slices(item, *layouts[id(item)])
 
         transfer(reads(), pinned=torch.cuda.is_initialized())
         for item in large:
-            if not layouts.get(id(item)):
+            if id(item) in direct:
+                self._planner.commit_tensor(item.request, direct[id(item)])
+            elif id(item) not in layouts and item.size > _streams.PART:
                 self._deliver(item, memoryview(item.version.fetch(item.start, item.stop)))
+
+    def _direct(self, items: list[_Item], layouts: dict[int, tuple[torch.Tensor, int]]) -> dict[int, torch.Tensor]:
+        """The destinations whose memory takes an item's bytes as they are stored."""
+        if type(self._planner) is not DefaultLoadPlanner:  # Another may return one scratch tensor for all items.
+            return {}
+        resolved = {id(item): self._planner.resolve_tensor(item.request) for item in items if item.request.type == LoadItemType.TENSOR}
+        detached = {key: tensor.detach() for key, tensor in resolved.items()}
+        on_cpu = {key: tensor for key, tensor in detached.items() if _is_ordinary(tensor) and tensor.is_cpu}
+        users = Counter(tensor.data_ptr() for tensor in on_cpu.values())  # Tied weights are written in turn, so that one item wins.
+        direct = {}
+        for key, (source, _) in layouts.items():
+            if (to := on_cpu.get(key)) is None or users[to.data_ptr()] > 1 or to.is_conj() or to.is_neg():
+                continue
+            if (to.dtype, to.shape) == (source.dtype, source.shape) and to.is_contiguous() and source.is_contiguous():
+                torch.autograd.graph.increment_version(to)  # as copy_() does
+                direct[key] = to
+        return direct
 
     def _deliver_run(self, items: list[_Item], start: int, buffer: torch.Tensor) -> None:
         for item in items:
