@@ -6,6 +6,8 @@ import pathlib
 import random
 import re
 
+import pytest
+
 from lib.node import until
 
 SIZE = 110 << 10
@@ -94,3 +96,13 @@ def test_a_located_put_counts_against_a_rate_limit_once(admin, folder_user, buck
                     "rate_limit.frontend.interval=60m", "rate_limit.frontend.burst_size=1")
         assert [locate(w, bucket, names[status])[0] for status in (204, 204, 307)] == [204, 204, 307]
         assert 429 in [locate(w, bucket, names[307])[0] for _ in range(3)]
+
+
+@pytest.mark.own_cluster(both=1, faults=False)
+def test_an_upload_counts_once_against_a_traffic_limit(admin, folder_user, bucket):
+    """The object takes 300 seconds to pay for. With further nodes, that would depend on what the owner borrows."""
+    admin.orlop("quota", "set", f"ais://{bucket}", "--traffic", "1KiB")
+    with folder_user.wire() as w:
+        w.expect(w.put(bucket, "team/a", bytes(300 << 10)))
+        _, headers, _ = until("the charge", lambda: (reply := w.head(bucket, "team/a"))[0] == 429 and reply)
+    assert 200 < int(headers["Retry-After"]) <= 301

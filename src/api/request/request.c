@@ -430,8 +430,8 @@ void api__core_sent(void *ctx, struct http_req *rq, struct http_resp *rs, uint64
         const struct api_loop *l = rq->loop_ctx;
         if (UNLIKELY(rq->about.ncharge != 0))
                 rates_charge(api->rates, rq->about.charge, rq->about.ncharge,
-                             bytes + rq->about.received +
-                                     (uint64_t)MAX(rq->body_length, (int64_t)0));
+                             bytes + MAX(rq->about.received,
+                                         (uint64_t)MAX(rq->body_length, (int64_t)0)));
         struct traffic_loop *traffic = l != NULL ? l->traffic : NULL;
         if (UNLIKELY(rs->user != NULL))
                 count_parts(traffic, rq, rs->user, complete);
