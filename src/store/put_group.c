@@ -77,8 +77,9 @@ static void write_drafts(struct store_grouped *list, struct grouped_file *files,
         for (unsigned i = 0; i < n; i++) {
                 struct put *p = list[i].put;
                 list[i].is_stored = files[i].is_stored;
-                if (files[i].mp != NULL)
-                        reservation_end_file(&p->space, p->mp);
+                if (p == NULL || files[i].mp == NULL)
+                        continue;
+                reservation_end_file(&p->space, p->mp);
                 if (!files[i].is_stored)
                         continue;
                 reservation_spend(&p->space, p->mp, p->size, NULL);

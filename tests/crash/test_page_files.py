@@ -117,6 +117,7 @@ def test_a_repair_shares_its_syncs(c: Machines, number: int) -> None:
 
 def test_few_syncs_make_all_copies_durable(c: Machines) -> None:
     """Single writes take eight flushes and two calls for each object."""
+    earlier = {member: set(c.files_of(member)) for member in c.members}
     before = c.flushes(c.members), pages.metric(c.members, "worker_tasks_total")
     assert c.promote("promoted", OBJECTS) == ""
     c.create("copied")
@@ -135,7 +136,7 @@ def test_few_syncs_make_all_copies_durable(c: Machines) -> None:
     c.cut_power(c.members)
     expected = sorted(data for data in [*list(OBJECTS.values()) * 3, *FEW.values()] if len(data) > 32768)
     for member in c.members:  # before a repair can hide a loss
-        files = sorted(c.files_of(member))
+        files = sorted(data for data in c.files_of(member) if data not in earlier[member])
         assert len(files) == len(expected) and all(map(bytes.startswith, files, expected)), member.name
     c.start_all()
     for bucket, objects in ("promoted", OBJECTS), ("copied", OBJECTS), ("uploaded", OBJECTS), ("few", FEW):

@@ -340,7 +340,7 @@ static struct err *run_chunk(struct pass *p, int64_t asked_ns)
                 p->actions[i] = (unsigned char)plan(p, &p->names[i], outdated);
                 p->is_left[i] = false;
         }
-        /* Its own names come first, so that the holders of a name do not all work on it at once. */
+        /* This node's names come first, so that the holders of a name do not all work on it at once. */
         for (enum kind kind = OWNED; kind <= OWNER_HAS; kind++)
                 repair_small(p, kind);
         for (unsigned i = 0; i < p->n; i++) {
