@@ -121,6 +121,24 @@ bool flow__admit_file(struct node *n, const struct snapshot *s, const struct buc
         return e == NULL && granted;
 }
 
+void flow__admit_afresh(struct node *n, const struct snapshot *s, const struct bucket *b,
+                        const struct str *names, unsigned count)
+{
+        AUTO_FREE unsigned *at = calloc((size_t)count * BUCKET_COPIES_MAX + 1, sizeof(*at));
+        AUTO_FREE bool *is_listed = calloc(s->placement.n + 1, sizeof(*is_listed));
+        unsigned holders = 0;
+        for (unsigned i = 0; at != NULL && is_listed != NULL && i < count; i++) {
+                struct holders h = flow__holders(&s->placement, b, snapshot_digest(b, names[i]));
+                for (unsigned k = 1; k < h.n; k++)
+                        if (!is_listed[h.at[k]] && !flow__is_self(s, s->placement.ids[h.at[k]])) {
+                                is_listed[h.at[k]] = true;
+                                at[holders++] = h.at[k];
+                        }
+        }
+        if (holders > 0) /* a refusal ends the grant */
+                err_free(ask(n, s, at, holders, &(struct obj_key){ b->bid, names[0] }, 0));
+}
+
 struct err *flow__admit_repair(struct node *n, const struct snapshot *s, const struct bucket *b,
                                struct str key, uint64_t size)
 {

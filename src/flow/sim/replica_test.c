@@ -99,6 +99,7 @@ static struct {
         bool pages;    /* half of the writes are pages: test_pages.h */
         int *paged;    /* if the innermost request is a page: the state that it made of each name, or 0 */
         unsigned shared_commits, shared_installs, unknown_in_pages, paged_files;
+        bool pages_have_files;
         unsigned unsettled_pages, files_read_ahead;
         unsigned acknowledged, refused, reads, lists, losses, purges, conversions, swept, drains, restored, large, returns;
         bool faults; /* of storage, in this seed */
@@ -503,7 +504,7 @@ static struct err *write_page(struct node *n, const struct bucket *b, bool delet
         struct flow_page *page = deletes ? NULL : flow_page_begin(n, b->bid, &(struct flow_put_options){ .custom_replace = true });
         for (unsigned i = 0; page != NULL && i < count; i++) {
                 char data[SLICED_SIZE];
-                bool is_file = rnd(2) == 0 && flow__page_takes(page, STR_NONE, UINT64_C(2) * SMALL_MAX);
+                bool is_file = (sim.pages_have_files || rnd(2) == 0) && flow__page_takes(page, STR_NONE, UINT64_C(2) * SMALL_MAX);
                 const struct flow_source source = flow__memory_source(
                         (struct str){ data, fill(data, is_file ? PUT_FILE : PUT_SMALL) });
                 require(flow__page_add(page, of[i]->name, STR_NONE, &source, &results[i]),
@@ -1188,6 +1189,7 @@ int main(int argc, char **argv)
                 cmocka_unit_test(test_page_leaves_a_locked_name_out),
                 cmocka_unit_test(test_page_while_a_target_is_down),
                 cmocka_unit_test(test_page_keeps_the_only_copy_of_data),
+                cmocka_unit_test(test_holder_fills_up_within_its_grant),
                 cmocka_unit_test(test_page_schedules),
         };
         if (getenv("ORLOP_TEST_ONLY") != NULL)

@@ -165,6 +165,22 @@ static void test_page_keeps_the_only_copy_of_data(void **state)
         }
 }
 
+static void test_holder_fills_up_within_its_grant(void **state)
+{
+        (void)state;
+        start_with_one_owner(3, false);
+        w.level = FEATURE_LEVEL;
+        world_inform_all();
+        sim.pages_have_files = true;
+        must_write(PUT_PAGE);
+        int states = histories->n;
+        B->full = true;
+        require(!try_write(PUT_PAGE) && histories->n == states,
+                "a page was committed although a holder has no space for its files");
+        sim.pages_have_files = false;
+        end();
+}
+
 /* A node with a lost disk takes no pages, so these schedules let the cluster recover often. */
 static void recover_quietly(void)
 {

@@ -682,7 +682,13 @@ static void prepare_page(struct node *n, const struct snapshot *s, const struct 
                          unsigned count)
 {
         bool reads_head = flow__is_replicated(s, b);
-        unsigned staged = 0;
+        struct str with_files[STORE_PAGE_MAX];
+        unsigned staged = 0, nfiles = 0;
+        for (unsigned i = 0; reads_head && i < count; i++)
+                if (has_file(n, list[i]))
+                        with_files[nfiles++] = list[i]->change.key.name;
+        if (nfiles > 0)
+                flow__admit_afresh(n, s, b, with_files, nfiles);
         for (; staged < count; staged++) {
                 struct flow_txn *t = &txns[staged];
                 *t = txn_of(n, b, list[staged]->change.key.name, data_of(list[staged]));
