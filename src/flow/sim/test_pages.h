@@ -174,10 +174,10 @@ static void test_holder_fills_up_within_its_grant(void **state)
         sim.pages_have_files = true;
         must_write(PUT_PAGE);
         int states = histories->n;
-        B->full = true;
+        B->admits_nothing = true;
         require(!try_write(PUT_PAGE) && histories->n == states,
                 "a page was committed although a holder has no space for its files");
-        sim.pages_have_files = false;
+        sim.pages_have_files = B->admits_nothing = false;
         end();
 }
 

@@ -73,6 +73,7 @@ struct cluster {
         bool member, up, running; /* in the cluster; not declared down; the process is alive */
         bool drained; /* in maintenance: it has a lease, but no place in the placement */
         bool doubtful, full;
+        bool admits_nothing; /* not even the writes of clients */
         uint32_t weight; /* 0: no target has one */
         bool crashed;    /* and has not been started again */
         uint64_t since;  /* the epoch with which it came back */
@@ -512,7 +513,7 @@ WRAPPED(struct err *, store_put_begin,
 WRAPPED(struct err *, store_admit,
         (struct store * s, const struct obj_key *key, uint64_t size, enum space_purpose purpose))
 {
-        return purpose == SPACE_FOR_REPAIR && target_with(s)->full
+        return (purpose == SPACE_FOR_REPAIR && target_with(s)->full) || target_with(s)->admits_nothing
                        ? no_space()
                        : __real_store_admit(s, key, size, purpose);
 }
