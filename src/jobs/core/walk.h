@@ -5,6 +5,8 @@
 #include "jobs/core/job.h"
 #include "jobs/core/plan.h"
 
+#define JOB_WORKERS_AUTO 8u /* for a walk that names no number */
+
 /* Does the job's work on one selected object. Several workers call it at once. */
 typedef struct err *job_visit_fn(struct job *j, const struct bucket *b, struct str name, void *arg);
 struct job_pages;

@@ -6,6 +6,7 @@
 
 #include "jobs/core/attempt.h"
 #include "meta/placement.h"
+#include "os/sysinfo.h"
 
 #define MISSES_MAX 8u /* names in a row that fit no page; the next ones are probably large too */
 
@@ -133,6 +134,9 @@ static struct err *run_rounds(struct job *j, const struct bucket *b, struct pagi
         round.arg = p;
         round.fn = visit_page;
         round.slow = true;
+        /* Further pages of writes would only make each other slow, and so small. */
+        if (round.workers == 0 && round.pages->add != NULL && sysinfo_cpus() < JOB_WORKERS_AUTO)
+                round.workers = MAX(sysinfo_cpus(), 2u);
         sort_by_owner(j, p);
         TRY(job__crew_run(j, &round, b, scratch, cut_pages(p, scratch)));
         for (const struct item *x = p->items; x < p->items + p->n; x++)
@@ -142,6 +146,7 @@ static struct err *run_rounds(struct job *j, const struct bucket *b, struct pagi
                         scratch[left++] = names[i];
         round.fn = visit_rest;
         round.slow = p->walk->slow;
+        round.workers = p->walk->workers;
         return job__crew_run(j, &round, b, scratch, left);
 }
 

@@ -13,7 +13,6 @@
 #include "jobs/core/core.h"
 #include "os/thread.h"
 
-#define WORKERS_AUTO 8
 #define WORKERS_FAR 64
 #define WORKERS_MAX 64
 #define NAMES_PER_HELPER 4 /* fewer names than this are not worth a helper */
@@ -118,7 +117,7 @@ static void help(struct pool_task *t)
 
 static void call_helpers(struct crew *c)
 {
-        int64_t want = c->walk->workers == 0  ? (c->walk->far ? WORKERS_FAR : WORKERS_AUTO)
+        int64_t want = c->walk->workers == 0  ? (c->walk->far ? WORKERS_FAR : JOB_WORKERS_AUTO)
                        : c->walk->workers < 0 ? 1
                                               : MIN(c->walk->workers, WORKERS_MAX);
         unsigned helpers = MIN((unsigned)want - 1, c->walk->slow ? c->n : c->n / NAMES_PER_HELPER);
