@@ -49,6 +49,7 @@ class Wait(NamedTuple):
     props: dict[str, Any] | None = None
     size: int = 3
     elsewhere: bool = False  # the other node owns the cloud's object
+    mark: str = ""  # is logged by each waiter, where the cloud cannot tell that the wait has begun
 
 
 GET, HEAD, PUT = (method + " /s3/{cloud}/{key}" for method in ("GET", "HEAD", "PUT"))
@@ -57,10 +58,11 @@ WAITS = {
     "response": Wait(HEAD, PREFETCH, silent="(HEAD|GET) .*/{cloud}/"),
     "listing": Wait("GET /s3/{cloud}", PREFETCH, silent="GET .*/{cloud}.*comp=list"),
     "retry": Wait(PUT, UPLOAD, busy="PUT .*/{cloud}/"),
-    "lock": Wait(PUT, UPLOAD, busy="PUT .*/{cloud}/", behind=PUT),
-    "fetch": Wait(GET, PREFETCH, silent="GET .*/{cloud}/", behind=GET),
+    "lock": Wait(PUT, UPLOAD, busy="PUT .*/{cloud}/", behind=PUT, mark="waits for the write lock"),
+    "fetch": Wait(GET, PREFETCH, silent="GET .*/{cloud}/", behind=GET, mark="of a fetch"),
     "ranges": Wait(None, PREFETCH, silent="GET .*/{cloud}/.* bytes=", size=32 << 20),  # a client's fetch outlives it
-    "rate": Wait(HEAD, PREFETCH, props={"rate_limit": {"backend": {"enabled": True, "interval": "10m", "max_tokens": 1}}}),
+    "rate": Wait(HEAD, PREFETCH, props={"rate_limit": {"backend": {"enabled": True, "interval": "10m", "max_tokens": 1}}},
+                 mark="waits for its turn"),
     "owner": Wait("PUT /s3/{local}/{key} {cloud}/{key}", UPLOAD, silent="GET .*/{cloud}/", busy="PUT .*/{cloud}/", elsewhere=True),
 }
 
@@ -108,6 +110,14 @@ class Bed:
     def await_cloud(self, cloud: str) -> None:
         until(f"a request for {cloud}", lambda: any(f"/{cloud}" in line for line in self.cloud.modes["met"]))
 
+    @contextlib.contextmanager
+    def waiter(self, wait: Wait) -> Iterator[None]:
+        """Ends when the job or request that has been started inside has logged that it waits."""
+        before = self.node.log().count(wait.mark)
+        yield
+        if wait.mark:
+            until(f"the line '{wait.mark}'", lambda: self.node.log().count(wait.mark) > before)
+
     def send(self, request: str, names: dict[str, str], at: Member | None = None) -> Wire:
         method, path, *source = request.format(**names).split()
         w = self.stack.enter_context(self.admin.wire(at or self.node))
@@ -128,7 +138,7 @@ def bed(monkeypatch: pytest.MonkeyPatch) -> Iterator[Bed]:
     with contextlib.ExitStack() as stack:
         cloud = stack.enter_context(contextlib.closing(Double(free_port(), Hard, 1)))
         cloud.modes.update(silent=[], busy=[], met=[])
-        for name, value in azure_environment(cloud.port).items():
+        for name, value in (azure_environment(cloud.port) | {"ORLOP_LOG_LEVEL": "debug"}).items():
             monkeypatch.setenv(name, value)
         cluster = stack.enter_context(Cluster(0, 0, both=2, mountpaths=1, secure=True))
         stack.callback(cloud.go_on.set)
@@ -179,12 +189,13 @@ def test_every_wait_ends(bed: Bed, stop: Callable[[Bed], None]) -> None:
     names = {kind: bed.prepare(kind, wait) for kind, wait in WAITS.items()}
     for kind, wait in WAITS.items():
         if stop is not close_the_clients:
-            bed.jobs[kind] = bed.admin.json(*wait.job.format(**names[kind]).split())["job"]
+            with bed.waiter(wait):
+                bed.jobs[kind] = bed.admin.json(*wait.job.format(**names[kind]).split())["job"]
         if stop is not stop_the_jobs and wait.request:
-            bed.requests[kind] = bed.send(wait.request, names[kind])
+            with bed.waiter(wait):
+                bed.requests[kind] = bed.send(wait.request, names[kind])
         if (wait.silent or wait.busy) and (kind in bed.jobs or kind in bed.requests):
             bed.await_cloud(kind)
-    time.sleep(1)  # the cloud cannot tell when a wait for a lock, a fetch or a turn has begun
     assert not [kind for kind, job in bed.jobs.items() if bed.has_ended(job)]
     stop(bed)
 

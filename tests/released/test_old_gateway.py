@@ -22,14 +22,22 @@ def test_a_gateway_that_turns_to_another_node_is_found():
             return subprocess.run([BINARY.removesuffix("d"), "--endpoint", c.members[0].node.url, "cluster", "upgrade", "finish"],
                                   capture_output=True, text=True, check=False)
 
+        def connections_to(member):
+            lines = subprocess.check_output(["ss", "-Htnp", "state", "established", "dst", f"{member.host}:{member.cluster_port}"], text=True)
+            return {line.split()[2] for line in lines.splitlines() if f"pid={gateway.pid}," in line}
+
+        turns = 0
         # One of the nodes is the one that the gateway polls. While that node is slow, the gateway turns to the next.
         for slow in c.members * 2:
             c.rebalanced()
             until("the gateway to be named", lambda: "the gateway that connects from" in finish().stderr)
+            before = connections_to(slow)
             slow.pause()
             attempt = pool.submit(finish)
             time.sleep(1.2)
             slow.go_on()
+            turns += bool(before - connections_to(slow))  # A poll that times out closes its connection.
             assert attempt.result().returncode != 0, "the upgrade was finished beside the gateway"
+        assert turns > 0, "the gateway never turned to another node"
         assert gateway.stop() == 0
         until("the end of the upgrade", lambda: finish().returncode == 0)

@@ -3,8 +3,10 @@
  * Each target takes its share, by bucket and verb, evenly over the interval: a burst is what clouds answer with
  * 429. When the cloud throttles nevertheless, the rate is halved; each success then raises it by a little, up to the
  * limit. The table has a fixed size; two buckets that share a slot wait for each other. */
+#define LOG_FOLDER "backend"
 #include "backend/common/common.h"
 
+#include "base/log.h"
 #include "os/clock.h"
 #include "os/stop.h"
 
@@ -77,9 +79,13 @@ struct err *cloud_pace(struct backends *be, const struct bucket *b, const char *
 {
         int64_t gap, at = 0, left;
         struct pace *p = slot_of(be, b, method, &gap);
+        bool has_waited = false;
         STOP_SCOPE(cloud_pause_token());
         while (p != NULL && !stop_node_is_due() &&
                (left = reserve(be, p, b->bid, gap, turn_ns, &at)) > 0) {
+                if (!has_waited)
+                        log_debug("a request waits for its turn under rate_limit.backend");
+                has_waited = true;
                 bool is_wanted = stop_sleep_ns(MIN(left, LOOK_NS));
                 if (!is_wanted || slot_of(be, b, method, &gap) == NULL) {
                         give_up_turn(be, p);

@@ -10,8 +10,10 @@
  *
  * An upload can hold the claim for minutes. A flight that a reader has begun then fails with BUSY, and one that another
  * caller has begun is `blocked`. In both cases the readers go to the cloud, and the others wait on. */
+#define LOG_FOLDER "flow"
 #include "flow/cloud/arrival.h"
 
+#include "base/log.h"
 #include <fcntl.h>
 
 #include "backend/hub.h"
@@ -507,6 +509,7 @@ static struct err *wait_end(struct flow_arrival *v, const struct flow_fetch_opti
                             bool is_reader)
 {
         STOP_CHILD(stop_current(), STOP_UNNEEDED, caller_gives_up, (void *)(uintptr_t)o);
+        log_debug("a caller waits for the end of a fetch");
         LOCK_SCOPE(&v->lock);
         while (v->state != ENDED) {
                 if (is_reader && v->blocked)
@@ -655,6 +658,7 @@ void flow_blob_release(struct flow_arrival *v)
 /* Waits until there is something to follow, or the end. */
 static struct err *catch_up(struct flow_arrival *v, bool can_bypass, bool *ret_coming)
 {
+        log_debug("a caller waits for the start of a fetch");
         LOCK_SCOPE(&v->lock);
         while (v->state != COMING && v->state != ENDED) {
                 if (can_bypass && v->blocked)

@@ -1,6 +1,8 @@
 /* flow/own/claim.c: see claim.h. */
+#define LOG_FOLDER "flow"
 #include "flow/own/claim.h"
 
+#include "base/log.h"
 #include "flow/work.h"
 #include "net/rpc_bulk.h"
 #include "os/clock.h"
@@ -34,11 +36,12 @@ static bool claim_locked(struct flow_stripe *stripe, uint64_t bid, struct str na
 struct err *flow__claim(struct node *n, uint64_t bid, struct str name, int64_t deadline,
                         struct flow_claim *ret)
 {
+        if (flow__try_claim(n, bid, name, ret))
+                return NULL;
+        log_debug("a change waits for the write lock of its key");
         struct flow_stripe *stripe = stripe_of(n, bid, name);
         LOCK_SCOPE(&stripe->lock);
         bool claimed = claim_locked(stripe, bid, name, ret);
-        if (claimed)
-                return NULL;
         rpc_bulk_suspend(); /* the lock's holder may be waiting for this thread's call */
         while (!claimed && stop_cond_wait_until(&stripe->ended, &stripe->lock, deadline))
                 claimed = claim_locked(stripe, bid, name, ret);
