@@ -157,6 +157,8 @@ def test_no_route_lets_everybody_in(guarded):
     for method, resource, action in routes():
         if (method, resource) == ("POST", "gateways"):  # A gateway has no credentials; see tests/gateway/test_reports.py.
             continue
+        if resource == "pages":  # The next test has these, because each PUT of a page is judged by itself.
+            continue
         for path in below.get(resource, [""]):
             where = f"/v1/{resource}/{path}".rstrip("/")
             body = {"action": action, "name": "mine", "value": {}, "in": [{"objname": "o"}], "tokens": []}
@@ -171,6 +173,22 @@ def test_no_route_lets_everybody_in(guarded):
     assert without.request("GET", "/v1/health").status_code == 200
     assert without.request("GET", "/metrics").status_code == 200
     assert guarded.wire(guarded.admin).obj("GET", "mine", "o").content == b"content"
+
+
+def test_no_page_lets_everybody_in(guarded):
+    admin, nobody, without = guarded.wire(guarded.admin), guarded.wire(guarded.token()), guarded.wire()
+    head = b"PUT /v1/objects/mine/paged HTTP/1.1\r\nHost: page\r\nContent-Length: 1\r\n\r\n"
+    target = re.search(r"Orlop-Target: (\S+)", admin.request("POST", "/v1/pages", data=head).text)[1]
+    requests = {"POST": ("/v1/pages", head), "PUT": (f"/v1/pages?tid={target}", head + b"x")}
+    assert {method for method, resource, _ in routes() if resource == "pages"} == set(requests)
+    for method, (where, body) in requests.items():
+        assert without.request(method, where, data=body).status_code == 401, method
+        r = nobody.request(method, where, data=body)
+        assert r.status_code == 200 and r.text.startswith("HTTP/1.1 403"), (method, r.status_code, r.text)
+    assert admin.obj("HEAD", "mine", "paged").status_code == 404
+    where, body = requests["PUT"]
+    assert admin.request("PUT", where, data=body).text.startswith("HTTP/1.1 200")
+    assert admin.obj("DELETE", "mine", "paged").status_code == 200
 
 
 def test_revoked(guarded):
