@@ -56,6 +56,7 @@ class Bed(Site):
     """The requester is an administrator, so that only a Deny can refuse a request."""
 
     count = 0
+    target_id = None  # set where a request goes to a certain target
 
     def fresh(self, headers=None, lock=False):
         self.count += 1
