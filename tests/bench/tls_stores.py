@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import http.client
 import json
 import os
 import pathlib
 import re
+import signal
 import ssl
 import subprocess
 import sys
@@ -16,7 +18,7 @@ import threading
 import time
 import urllib.parse
 import zlib
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from lib.minio import isolate
@@ -85,6 +87,7 @@ class Store:
     token: str = ""
     admin_token: str = ""
     is_native: bool = False  # `urls` are those of the AIStore API
+    restart: Callable[[], None] | None = None  # stops all nodes, and starts them again
 
     def __post_init__(self) -> None:
         self.tls, self.local = ssl.create_default_context(cafile=self.files.cert), threading.local()
@@ -155,13 +158,30 @@ def start_orlop(daemon: pathlib.Path, command: pathlib.Path, folder: pathlib.Pat
     def orlop(*words: str) -> str:
         return until(" ".join(words), lambda: subprocess.run([command, *words], env=env, capture_output=True, text=True, check=True), 180).stdout
 
-    pids = [start(stack, folder, *shape.prefix, daemon, *shape.options, *(["--s3-seal-keys", folder / "seal.keys"] if shape.encrypted else []),
-                  "--listen", f"{HOST}:{port}", "--s3-listen", f"{HOST}:{port + 1}", "--cluster-listen", f"{HOST}:{port + 2}",
-                  "--tls-cert", files.cert, "--tls-key", files.key, "--token-key", folder / "token.key", "--log-level", "error",
-                  *(["--join", orlop("cluster", "token").split()[0]] if i > 0 else ["--init"]),
-                  *([folder / f"{i}-{d}" for d in range(shape.disks)] if i < shape.nodes else ["--role", "proxy", folder / "proxy"]))
-            for i, port in enumerate(ports[:-1])]
-    until("the cluster", lambda: f"{shape.nodes} targets, settled" in orlop("cluster", "show"), 180)
+    def node(i: int, port: int) -> Callable[[], int]:
+        return functools.partial(
+            start, stack, folder, *shape.prefix, daemon, *shape.options, *(["--s3-seal-keys", folder / "seal.keys"] if shape.encrypted else []),
+            "--listen", f"{HOST}:{port}", "--s3-listen", f"{HOST}:{port + 1}", "--cluster-listen", f"{HOST}:{port + 2}",
+            "--tls-cert", files.cert, "--tls-key", files.key, "--token-key", folder / "token.key", "--log-level", "error",
+            *(["--join", orlop("cluster", "token").split()[0]] if i > 0 else ["--init"]),
+            *([folder / f"{i}-{d}" for d in range(shape.disks)] if i < shape.nodes else ["--role", "proxy", folder / "proxy"]))
+
+    def await_cluster() -> None:
+        until("the cluster", lambda: f"{shape.nodes} targets, settled" in orlop("cluster", "show"), 180)
+
+    def restart() -> None:
+        for pid in pids:
+            os.kill(pid, signal.SIGTERM)
+        for pid in pids:
+            os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
+        pids[:] = [start_node() for start_node in nodes]
+        await_cluster()
+
+    nodes, pids = [], []
+    for i, port in enumerate(ports[:-1]):
+        nodes.append(node(i, port))
+        pids.append(nodes[-1]())
+    await_cluster()
     orlop("bucket", "create", "ais://bench", "-p", f"redundancy={shape.redundancy}")
     if shape.encrypted:
         orlop("bucket", "settings", "set", "ais://bench", "encryption", "on")
@@ -172,7 +192,7 @@ def start_orlop(daemon: pathlib.Path, command: pathlib.Path, folder: pathlib.Pat
     gateway = start(stack, folder, daemon, "--role", "gateway", "--endpoint", endpoint, "--ca-file", files.cert, "--log-level", "error",
                     "--listen", f"127.0.0.1:{ports[-1]}", "--s3-listen", f"127.0.0.1:{ports[-1] + 1}")
     return (Store([f"https://{HOST}:{port + 1}/bench" for port in ports[:-1]], [pids], folder, files, (access, secret),
-                  endpoints=[f"https://{HOST}:{port}" for port in ports[:-1]], token=token, admin_token=admin.strip()),
+                  endpoints=[f"https://{HOST}:{port}" for port in ports[:-1]], token=token, admin_token=admin.strip(), restart=restart),
             Store([f"http://127.0.0.1:{ports[-1] + 1}/bench"], [pids, [gateway]], folder, files, (access, secret)))
 
 
