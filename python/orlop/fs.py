@@ -33,7 +33,16 @@ from fsspec.spec import AbstractBufferedFile, AbstractFileSystem
 
 from . import _core
 from ._client import _fs_bulk, _presign, _streams
-from ._client._fs_bulk import AWAY, Plan, Uploads, chunks, each, literal_start, put_in_pages, transfer
+from ._client._fs_bulk import (
+    AWAY,
+    Plan,
+    Uploads,
+    chunks,
+    each,
+    literal_start,
+    put_in_pages,
+    transfer,
+)
 from ._client._printable import log
 from .bucket import _PAGE, Bucket, Entry, _raw, join_endpoints
 from .errors import Changed, Denied, Error, Invalid, NotFound
