@@ -6,17 +6,20 @@ import os
 import pickle
 import random
 import signal
+import socket
 import struct
 import subprocess
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import in_a_folder
 import pytest
 
 import orlop
 from lib.held_ranges import held_ranges
+from lib.node import PATIENCE
 
 bucket, filled, bare_bucket = in_a_folder.bucket, in_a_folder.filled, in_a_folder.bare_bucket
 
@@ -273,8 +276,20 @@ def test_a_restart_in_the_middle(bare_bucket, node):
     epoch = bare_bucket.epoch(names, seed=5, batch=16, ahead=1)
     seen = [next(epoch).name for _ in range(40)]
     node.stop()
-    threading.Timer(0.5, node.start).start()
-    seen += [s.name for s in epoch]
+
+    def restart():
+        """The node returns only after the epoch has sent it a request in vain."""
+        try:
+            with socket.create_server((node.host, node.port)) as stand_in:
+                stand_in.settimeout(PATIENCE)
+                stand_in.accept()[0].close()
+        finally:
+            node.start()
+
+    with ThreadPoolExecutor(1) as pool:
+        restarted = pool.submit(restart)
+        seen += [s.name for s in epoch]
+    restarted.result()
     assert sorted(seen) == names
 
 

@@ -6,8 +6,8 @@ import random
 import re
 import shutil
 import tempfile
-import threading
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -107,11 +107,22 @@ def test_a_target_dies_in_the_middle(cluster, bucket):
     epoch = bucket.epoch(bucket.names(), seed=5, batch=32, ahead=1)
     seen = [next(epoch) for _ in range(40)]
     victim = cluster.targets[1]
+
+    def failed_batches():
+        return sum(m.ask("/v1/daemon?what=node_stats")["tracker"].get("err.getbatch.n", 0) for m in cluster.members if m is not victim)
+
+    def restart():
+        try:
+            until("a batch that fails without the target", lambda: failed_batches() > before)
+        finally:
+            victim.start()
+
+    before = failed_batches()
     victim.kill()
-    timer = threading.Timer(1, victim.start)
-    timer.start()
-    seen += epoch
-    timer.join()
+    with ThreadPoolExecutor(1) as pool:
+        restarted = pool.submit(restart)
+        seen += epoch
+    restarted.result()
     assert sorted(s.name for s in seen) == bucket.names()
     assert all(bytes(s) == content_of(s.name) for s in seen)
 

@@ -200,9 +200,10 @@ def test_a_hung_disk_holds_no_reader_that_writes_a_cache(cloud, cache):
             assert [read.result()[2] for read in reads] == [b"data"] * len(names)
 
 
-def test_a_waiting_batch_does_not_hold_up_a_shutdown():
+def test_a_waiting_batch_does_not_hold_up_a_shutdown(monkeypatch):
     """The batch would wait for a minute, but a node that takes 30 s to stop exits with status 3."""
-    with Cluster(0, 0, both=3, copies=1) as cluster, ThreadPoolExecutor(1) as pool:
+    monkeypatch.setenv("ORLOP_TEST_LEASE", "30")  # The batch must arrive while the node has a lease, and no other is declared down.
+    with Cluster(0, 0, both=3, copies=1) as cluster:
         cluster.rebalanced().admin("set-config", {"get_batch": {"max_wait": "1m"}})
         stopped, *others = cluster.members
         names = [f"o{i}" for i in range(60)]
@@ -211,10 +212,11 @@ def test_a_waiting_batch_does_not_hold_up_a_shutdown():
             for name in names:
                 w.expect(w.put("data", name, b"x"))
             path = f"/v1/ml/moss/data?tid={stopped.ids()['target']}"
+            body = json.dumps({"in": [{"objname": name} for name in names]}).encode()
+            w.conn.request("GET", path, None, {"Expect": "100-continue", "Content-Length": str(len(body))})
+            assert w.conn.sock.recv(100).startswith(b"HTTP/1.1 100")  # The connection is no longer idle, so a shutdown waits for it.
             for m in others:
                 m.kill()
-            w.conn.request("GET", path, json.dumps({"in": [{"objname": name} for name in names]}))
-            response = pool.submit(w.conn.getresponse)
+            w.conn.send(body)
             assert stopped.stop() == 0
-            with contextlib.suppress(*DISCONNECTED):
-                assert response.result().status == 503
+            assert "some objects of the batch are unavailable" in stopped.log().partition("daemon: stopping")[2]

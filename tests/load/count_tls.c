@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +11,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-enum { SENDS, RECEIVES, WAITS, LOOKS, COPIED, COUNTERS };
+enum { SENDS, RECEIVES, WAITS, LOOKS, COPIED, TIMEOUTS, COUNTERS };
 static _Atomic uint64_t early[COUNTERS], *counts = early;
 
 __attribute__((constructor)) static void map_counts(void)
@@ -66,3 +67,5 @@ WRAP(ssize_t, send, (int fd, const void *p, size_t n, int flags), (fd, p, n, fla
      count_call(SENDS, n, result))
 WRAP(ssize_t, recv, (int fd, void *p, size_t n, int flags), (fd, p, n, flags),
      count_call(RECEIVES, n, result))
+WRAP(int, poll, (struct pollfd * fds, nfds_t n, int ms), (fds, n, ms),
+     counts[TIMEOUTS] += result == 0 && n == 1 && fds->events == POLLIN && ms == 0)

@@ -34,6 +34,7 @@ class Work(NamedTuple):
     waits: int  # calls that found the socket full or empty
     looks: int  # at /proc/self/pagemap
     copied: int  # bytes, by memcpy() or out of the page cache
+    timeouts: int  # waits for a socket's input that have expired
 
 
 @pytest.fixture(scope="module")
@@ -74,7 +75,7 @@ def node(folder: pathlib.Path) -> Iterator[Node]:
 
 
 def work_of(folder: pathlib.Path, pid: int) -> Work:
-    return Work(*struct.unpack("5Q", (folder / str(pid)).read_bytes()))
+    return Work(*struct.unpack("6Q", (folder / str(pid)).read_bytes()))
 
 
 def counted(folder: pathlib.Path, pid: int, w: Wire, method: str, path: str) -> Work:
@@ -257,8 +258,11 @@ def test_an_upload_that_pauses_inside_records(folder: pathlib.Path, node: Node) 
         records = to_send.read()
         cuts = [0, 3, 20_000, 150_000, 150_002, len(records) - 17_000, len(records) - 1, len(records)]
         for start, end in zip(cuts, cuts[1:]):
+            before = work_of(folder, node.pid).timeouts
             s.sendall(records[start:end])
-            time.sleep(0.05)  # longer than a worker waits
+            if end - start > 1 << 14:  # This piece completes a record. A worker waits for more, and then parks the connection.
+                until("a worker to stop waiting", lambda n=before: work_of(folder, node.pid).timeouts > n, every=0.01)
+            time.sleep(0.01)  # so that the short pieces arrive on their own
         assert repeat(tls.read).startswith(b"HTTP/1.1 200")
     with wire(folder, node.port) as w:
         assert (w.expect(w.request("GET", "/s3/data/paused"))[2] == body) is True
