@@ -34,9 +34,10 @@ def pytest_addoption(parser):
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items):
-    """The files that use the cluster come last, because it also takes CPU time while it is idle."""
-    files = {item.path for item in items if "shared_site" in item.fixturenames}
-    items.sort(key=lambda item: item.path in files)
+    """The files that use the cluster come last, because it also takes CPU time while it is idle.
+    Of the files that mostly use the standalone node, only the tests with the cluster do."""
+    files = {item.path.stem for item in items if "shared_site" in item.fixturenames} - {"test_deriving", "test_growth", "test_sides"}
+    items.sort(key=lambda item: item.path.stem in files or "shared_site" in item.fixturenames)
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -9,6 +9,7 @@ import subprocess
 import time
 from collections import Counter
 
+import in_a_folder
 import numpy
 import pytest
 from corpora import SEED, bytes_sent, frozen, jsonl, keep_versions, metric, npy, parquet, rows, tar
@@ -23,6 +24,7 @@ from orlop._tables._identity import data_of
 from orlop._tokens import _tokenizing
 from orlop.corpus import load, mix
 
+folder = in_a_folder.bucket  # `bucket` is on the standalone node
 WEIGHTS = [0.7, 0.2, 0.1]
 
 
@@ -115,60 +117,60 @@ def test_a_row_keeps_its_side_in_any_format(node, bucket, monkeypatch):
     assert all(held_out(load(each, columns=["n"])) == held_out(load(each), by=list(table[0])) == expected for each in sets)
 
 
-def test_a_large_corpus_is_split_by_place_until_that_would_move_rows(bucket, caplog, monkeypatch):
+def test_a_large_corpus_is_split_by_place_until_that_would_move_rows(folder, caplog, monkeypatch):
     monkeypatch.setattr(orlop._sets._builders, "_MOST_KEYS", 70)
     monkeypatch.setattr(orlop._sets._sides, "_KEYED_BYTES", 100)
-    small = held_out(load(frozen(bucket, "lines", {"a": jsonl(rows(0, 60))}, "small")))
-    outgrown = load(frozen(bucket, "lines", {"b": jsonl(rows(60, 90))}, "small"))
+    small = held_out(load(frozen(folder, "lines", {"a": jsonl(rows(0, 60))}, "small")))
+    outgrown = load(frozen(folder, "lines", {"b": jsonl(rows(60, 90))}, "small"))
     with pytest.raises(orlop.Invalid, match="only one of them is small enough.*by="):
         held_out(outgrown)
     assert [n for n in held_out(outgrown, by=["text", "n"]) if n < 60] == small
 
-    large = load(frozen(bucket, "rows", {"a": parquet(rows(0, 60))}, "large"))
+    large = load(frozen(folder, "rows", {"a": parquet(rows(0, 60))}, "large"))
     first = held_out(large)
     assert first == held_out(large, run=1) and "too large to be split by the values" in caplog.text
-    grown = held_out(load(frozen(bucket, "rows", {"b": parquet(rows(60, 90))}, "large")))
+    grown = held_out(load(frozen(folder, "rows", {"b": parquet(rows(60, 90))}, "large")))
     assert [n for n in grown if n < 60] == first
-    with pytest.raises(orlop.Invalid, match="'large/a' was rewritten.*by=.*run=1"):
-        held_out(load(frozen(bucket, "rows", {"a": parquet(rows(1, 60))}, "large")))
+    with pytest.raises(orlop.Invalid, match="'team/large/a' was rewritten.*by=.*run=1"):
+        held_out(load(frozen(folder, "rows", {"a": parquet(rows(1, 60))}, "large")))
 
 
 @pytest.mark.parametrize("edit,why", [({"score": 1}, "columns .* have become"), ({"text": "edited"}, "other values")])
-def test_a_split_is_refused_after_all_rows_were_edited(bucket, caplog, edit, why):
-    first = load(frozen(bucket, "lines", {"a": jsonl(rows(0, 60))}))
+def test_a_split_is_refused_after_all_rows_were_edited(folder, caplog, edit, why):
+    first = load(frozen(folder, "lines", {"a": jsonl(rows(0, 60))}))
     expected = held_out(first), held_out(first, by="n")
-    frozen(bucket, "lines", {"a": jsonl({**row, **edit} for row in rows(0, 60))})
-    edited = load(frozen(bucket, "lines", {}))
-    with pytest.raises(orlop.Invalid, match=f"'f/a' was rewritten.*{why}"):
+    frozen(folder, "lines", {"a": jsonl({**row, **edit} for row in rows(0, 60))})
+    edited = load(frozen(folder, "lines", {}))
+    with pytest.raises(orlop.Invalid, match=f"'team/f/a' was rewritten.*{why}"):
         held_out(edited)
     assert held_out(edited, by="n") == expected[1]
     assert "text" in edit or held_out(edited, by=["text", "n"]) == expected[0]
-    assert held_out(edited, run=1) and "'f/a' was rewritten" in caplog.text
+    assert held_out(edited, run=1) and "'team/f/a' was rewritten" in caplog.text
 
 
-def test_windows_keep_their_sides_or_are_refused(bucket, small_tasks, caplog):
+def test_windows_keep_their_sides_or_are_refused(folder, small_tasks, caplog):
     def days(numbers):
-        documents = frozen(bucket, "lines", {n: jsonl(rows(50 * n, 50 * n + 50)) for n in numbers}, "d")
-        yield load(documents).tokenize(f"{bucket.uri}/t.frozen", lambda row: [row["n"]], replace=True, engine=1)
-        yield frozen(bucket, "tokens", {n: npy(numpy.arange(50 * n, 50 * n + 50)) for n in numbers})
+        documents = frozen(folder, "lines", {n: jsonl(rows(50 * n, 50 * n + 50)) for n in numbers}, "d")
+        yield load(documents).tokenize(f"{folder.uri}/t.frozen", lambda row: [row["n"]], replace=True, engine=1)
+        yield frozen(folder, "tokens", {n: npy(numpy.arange(50 * n, 50 * n + 50)) for n in numbers})
 
     def sides(numbers):
         return [{int(window[0]) for window in load(each, window=1).split([1, 1])[1]} for each in days(numbers)]
 
     assert all(before == {n for n in after if n >= 50} for before, after in zip(sides([1]), sides([0])))
     assert "accept that with run=1" in caplog.text
-    bucket.delete("d/1")
-    bucket.rename("f/1", "f/one")
+    folder.delete("d/1")
+    folder.rename("f/1", "f/one")
     for each in days([]):
         with pytest.raises(orlop.Invalid, match="other sides.*run=1"):
             load(each, window=1).split([1, 1])
         assert load(each, window=1).split([1, 1], run=1)
 
 
-def test_members_keep_their_sides_in_other_shards(bucket):
+def test_members_keep_their_sides_in_other_shards(folder):
     def sides(shards):
         files = {f"{i}.tar": tar({f"{n}.txt": b"%d" % n for n in range(i, 40, shards)}) for i in range(shards)}
-        return {sample["__key__"] for sample in load(frozen(bucket, "samples", files)).split([1, 1])[1]}
+        return {sample["__key__"] for sample in load(frozen(folder, "samples", files)).split([1, 1])[1]}
 
     assert sides(2) == sides(3)
 
@@ -351,14 +353,14 @@ for name in "ba":
     assert {file["dtype"] for file in signed._files} == {"<i4"} and signed._tokenizer != earlier._tokenizer
 
 
-def test_a_data_set_of_another_unit_is_not_replaced_by_mistake(bucket):
-    lines, how = frozen(bucket, "lines", {"a": jsonl(rows(0, 9))}), {"replace": True, **bucket._options}
+def test_a_data_set_of_another_unit_is_not_replaced_by_mistake(folder):
+    lines, how = frozen(folder, "lines", {"a": jsonl(rows(0, 9))}), {"replace": True, **folder._options}
     with pytest.raises(orlop.Invalid, match='unit "lines".*another name'):
         load(lines).tokenize(lines.uri, lambda row: [1], replace=True)
     with pytest.raises(orlop.Invalid, match='unit "lines".*--unit'):
-        orlop.freeze(f"{bucket.uri}/f", lines.uri, **how)
-    assert orlop.Frozen(lines.uri, **bucket._options).digest == lines.digest
-    assert orlop.freeze(f"{bucket.uri}/f", lines.uri, unit="objects", **how).unit == "objects"
+        orlop.freeze(f"{folder.uri}/f", lines.uri, **how)
+    assert orlop.Frozen(lines.uri, **folder._options).digest == lines.digest
+    assert orlop.freeze(f"{folder.uri}/f", lines.uri, unit="objects", **how).unit == "objects"
 
 
 def test_windows_span_the_files_of_tokenize(bucket, with_versions, small_tasks, caplog):
@@ -390,19 +392,19 @@ def test_a_forked_tokenizer_does_not_hang_in_silence(bucket, with_versions, smal
 
 
 @pytest.mark.parametrize("unit,write", [("lines", jsonl), ("rows", parquet)])
-def test_a_corpus_reads_the_versions_that_it_froze(node, bucket, monkeypatch, unit, write):
+def test_a_corpus_reads_the_versions_that_it_froze(site, folder, monkeypatch, unit, write):
     monkeypatch.setattr(_formats, "BLOCK_BYTES", 5000)
     table = [{"n": n, "text": "x" * 99} for n in range(100, 400)]
     edited = [{**row, "n": 999} if row["n"] == 170 else row for row in table]  # in none of the fingerprint's ranges
-    bucket.put("f/b", write(table))
-    keep_versions(node, bucket)
-    bucket.put("f/a", write(edited))
-    corpus = load(frozen(bucket, unit, dict.fromkeys("ac", write(table))))
+    folder.put("f/b", write(table))
+    keep_versions(site, folder)
+    folder.put("f/a", write(edited))
+    corpus = load(frozen(folder, unit, dict.fromkeys("ac", write(table))))
     begun = iter(corpus)
     first = next(begun)
     for name in "ab":
-        bucket.put(f"f/{name}", write(edited))
-    bucket.delete("f/c")
+        folder.put(f"f/{name}", write(edited))
+    folder.delete("f/c")
     assert [first, *begun] == list(corpus) == table * 3
 
 

@@ -5,6 +5,7 @@ import os
 import pathlib
 import signal
 
+import in_a_folder
 import pytest
 from corpora import frozen
 from preparing import FILES, TOKENS, calls, check_engine, stored_tokens, tokenizer
@@ -13,6 +14,7 @@ import orlop
 from lib.orlop import until
 from orlop.corpus import load
 
+bucket, bare_bucket = in_a_folder.bucket, in_a_folder.bare_bucket
 pytestmark = pytest.mark.usefixtures("small_tasks")
 
 
@@ -74,7 +76,7 @@ def test_outdated_work_is_not_resumed(bucket, change):
     elif change == "no version":
         banned = 400
     else:
-        bucket.delete(bucket.names("a.tokens/")[2])
+        bucket.whole.delete(bucket.whole.names("team/a.tokens/")[2])
     assert stored_tokens(corpus.tokenize(to, tokenize, version=version)) == [n for n in range(1600) if n % 200 < limit and n != banned]
 
 
@@ -85,8 +87,8 @@ def test_the_count_of_another_function_is_not_resumed(bucket):
     assert len(corpus.pack(1, lambda row: None if row["n"] == 400 else [1], engine=1)) == 1599
 
 
-def test_mistakes(bucket):
-    corpus, to, seen = load(frozen(bucket, "lines", FILES)), f"{bucket.uri}/a.frozen", set()
+def test_mistakes(bare_bucket):
+    corpus, to, seen = load(frozen(bare_bucket, "lines", FILES)), f"{bare_bucket.uri}/a.frozen", set()
     corpus.pack(8, lambda row: seen.add(row["n"]) or [1])
     assert len(seen) == 1600, "by default, pack() calls the tokenizer in this process"
     for tokenize, options, message in (
@@ -97,4 +99,4 @@ def test_mistakes(bucket):
     ):
         with pytest.raises(orlop.Error, match=message):
             corpus.tokenize(to, tokenize, **options)
-        assert "a.frozen" not in bucket
+        assert "a.frozen" not in bare_bucket

@@ -6,6 +6,7 @@ import os
 import random
 import re
 
+import in_a_folder
 import pytest
 from corpora import SEED, frozen, jsonl, keep_versions, parquet, rows, tar
 
@@ -14,6 +15,14 @@ from orlop._changes import _succession
 from orlop._changes._differences import Comparison
 from orlop._sets import _renames, _versions
 from orlop.corpus import load
+
+folder = in_a_folder.bucket  # `bucket` is on the standalone node
+
+
+@pytest.fixture
+def versioned(site, folder):
+    keep_versions(site, folder)
+    return folder
 
 
 def as_csv(table):
@@ -161,42 +170,42 @@ def move_all(bucket, old, new):
         bucket.rename(f"f/{old}/{n}", f"f/{new}/{n}")
 
 
-def test_a_move_by_a_copy_and_a_later_delete(bucket):
-    expected = held_out(pictures(bucket))
-    assert held_out(frozen(bucket, "objects", {f"dog/{n}": b"%d" % n for n in range(20)})) == expected
+def test_a_move_by_a_copy_and_a_later_delete(folder):
+    expected = held_out(pictures(folder))
+    assert held_out(frozen(folder, "objects", {f"dog/{n}": b"%d" % n for n in range(20)})) == expected
     for n in range(20):
-        bucket.delete(f"f/cat/{n}")
-    last = frozen(bucket, "objects", {})
-    assert held_out(last) == expected and frozen(bucket, "objects", {}).digest == last.digest
+        folder.delete(f"f/cat/{n}")
+    last = frozen(folder, "objects", {})
+    assert held_out(last) == expected and frozen(folder, "objects", {}).digest == last.digest
 
 
-def test_a_function_that_a_move_affects_gives_a_warning(bucket, caplog):
-    expected = held_out(pictures(bucket), by=os.path.basename)
-    move_all(bucket, "cat", "dog")
-    moved = frozen(bucket, "objects", {})
+def test_a_function_that_a_move_affects_gives_a_warning(folder, caplog):
+    expected = held_out(pictures(folder), by=os.path.basename)
+    move_all(folder, "cat", "dog")
+    moved = frozen(folder, "objects", {})
     assert held_out(moved, by=os.path.basename) == expected and "sides" not in caplog.text
     held_out(moved, by=str)
-    assert "'f/cat/0' has become 'f/dog/0'" in caplog.text
+    assert "'team/f/cat/0' has become 'team/f/dog/0'" in caplog.text
 
 
-def test_the_advice_for_a_rename_that_release_040_has_recorded(bucket, monkeypatch, caplog):
-    expected = held_out(first := pictures(bucket))
-    move_all(bucket, "cat", "dog")
+def test_the_advice_for_a_rename_that_release_040_has_recorded(folder, monkeypatch, caplog):
+    expected = held_out(first := pictures(folder))
+    move_all(folder, "cat", "dog")
     with monkeypatch.context() as patch:
         patch.setattr(_succession, "since", lambda *_: ({"identity": "'f/cat/0' was renamed to 'f/dog/0'"}, {}))
-        second = frozen(bucket, "objects", {})
+        second = frozen(folder, "objects", {})
     with pytest.raises(orlop.Invalid, match="`previous` set to a data set from before the rename"):
         held_out(second)
     assert held_out(second, by=os.path.basename) and "draws all sides again" in caplog.text
-    assert held_out(frozen(bucket, "objects", {}, previous=first)) == expected
+    assert held_out(frozen(folder, "objects", {}, previous=first)) == expected
 
 
-def test_the_advice_to_undo_a_change(bucket):
-    first = frozen(bucket, "lines", {"a": jsonl(rows(0, 40))})
+def test_the_advice_to_undo_a_change(folder):
+    first = frozen(folder, "lines", {"a": jsonl(rows(0, 40))})
     expected = list(load(first).split([1, 1])[1])
     with pytest.raises(orlop.Invalid, match="undo that change"):
-        load(frozen(bucket, "lines", {"a": jsonl({"n": n} for n in range(40))})).split([1, 1])
-    assert list(load(frozen(bucket, "lines", {"a": jsonl(rows(0, 40))}, previous=first)).split([1, 1])[1]) == expected
+        load(frozen(folder, "lines", {"a": jsonl({"n": n} for n in range(40))})).split([1, 1])
+    assert list(load(frozen(folder, "lines", {"a": jsonl(rows(0, 40))}, previous=first)).split([1, 1])[1]) == expected
 
 
 def labelled(ids, corrected=()):
@@ -208,9 +217,9 @@ def held_out_ids(version, **how):
 
 
 @pytest.mark.parametrize("kind", ["jsonl", "csv"])
-def test_corrected_rows_keep_their_sides_on_all_later_days(bucket, with_versions, caplog, kind):
+def test_corrected_rows_keep_their_sides_on_all_later_days(versioned, caplog, kind):
     unit, write = TABLES[kind]
-    first = frozen(bucket, unit, {f"a.{kind}": write(labelled(range(-50, 0))), f"b.{kind}": write(labelled(range(200)))})
+    first = frozen(versioned, unit, {f"a.{kind}": write(labelled(range(-50, 0))), f"b.{kind}": write(labelled(range(200)))})
     expected, wrong = held_out_ids(first), range(0, 200, 5)
     days = [
         {"b": labelled(range(200), wrong)},
@@ -218,16 +227,16 @@ def test_corrected_rows_keep_their_sides_on_all_later_days(bucket, with_versions
         {"b": labelled(range(220), wrong)},
         {"b": labelled(range(100), range(0, 100, 2)), "d": labelled(range(100, 220), wrong)[::-1]},
     ]
-    versions = [frozen(bucket, unit, {f"{name}.{kind}": write(table) for name, table in day.items()}) for day in days]
+    versions = [frozen(versioned, unit, {f"{name}.{kind}": write(table) for name, table in day.items()}) for day in days]
     assert all({n for n in held_out_ids(version) if n < 200} == expected for version in versions) and "sides" not in caplog.text
     assert sum(change[:2] == ("added", "row") for change in Comparison(first, versions[0]).changes()) == len(wrong)
 
 
-def test_corrected_rows_of_parquet_are_refused_unlike_deleted_and_added_ones(bucket, with_versions):
-    expected = held_out_ids(frozen(bucket, "rows", {"a": parquet(labelled(range(100)))}))
-    assert held_out_ids(frozen(bucket, "rows", {"a": parquet(labelled(range(10, 110)))})) & set(range(100)) == expected - set(range(10))
-    frozen(bucket, "rows", {"a": parquet(labelled(range(10, 110), [50]))})
-    later = frozen(bucket, "rows", {"b": parquet(labelled([200]))})
+def test_corrected_rows_of_parquet_are_refused_unlike_deleted_and_added_ones(versioned):
+    expected = held_out_ids(frozen(versioned, "rows", {"a": parquet(labelled(range(100)))}))
+    assert held_out_ids(frozen(versioned, "rows", {"a": parquet(labelled(range(10, 110)))})) & set(range(100)) == expected - set(range(10))
+    frozen(versioned, "rows", {"a": parquet(labelled(range(10, 110), [50]))})
+    later = frozen(versioned, "rows", {"b": parquet(labelled([200]))})
     with pytest.raises(orlop.Invalid, match=r"1 rows were edited.*by=\['id', 'label', 'text'\]"):
         held_out_ids(later)
     assert held_out_ids(later, by=["id", "label", "text"]) & set(range(100)) | {50} == expected - set(range(10)) | {50}
@@ -312,11 +321,11 @@ def test_one_corrected_label_without_the_earlier_file_is_refused_also_on_later_d
 
 
 @pytest.mark.parametrize("kind", ["jsonl", "parquet"])
-def test_dropping_the_oldest_file_and_adding_one_is_not_refused(bucket, kind):
+def test_dropping_the_oldest_file_and_adding_one_is_not_refused(folder, kind):
     unit, write = TABLES[kind]
-    expected = held_out_ids(frozen(bucket, unit, {"a": write(labelled(range(50))), "b": write(labelled(range(50, 100)))}))
-    bucket.delete("f/a")
-    assert held_out_ids(frozen(bucket, unit, {"c": write(labelled(range(100, 150)))})) & set(range(100)) == expected - set(range(50))
+    expected = held_out_ids(frozen(folder, unit, {"a": write(labelled(range(50))), "b": write(labelled(range(50, 100)))}))
+    folder.delete("f/a")
+    assert held_out_ids(frozen(folder, unit, {"c": write(labelled(range(100, 150)))})) & set(range(100)) == expected - set(range(50))
 
 
 @pytest.mark.parametrize("kind", ["jsonl", "parquet", "csv"])
@@ -344,9 +353,9 @@ def test_by_warns_only_of_edits_in_its_own_columns(bucket, with_versions, caplog
     assert frozen(bucket, unit, {}).digest == version.digest
 
 
-def test_renumbered_ids_are_reported_until_the_advice_is_followed(bucket, with_versions, caplog):
+def test_renumbered_ids_are_reported_until_the_advice_is_followed(versioned, caplog):
     def version(ids, **how):
-        return frozen(bucket, "lines", {"a": jsonl({"id": i, "text": f"t{n // 2}"} for n, i in enumerate(ids))}, **how)
+        return frozen(versioned, "lines", {"a": jsonl({"id": i, "text": f"t{n // 2}"} for n, i in enumerate(ids))}, **how)
 
     first = version(range(40))
     assert load(version(reversed(range(40)))).split([1, 1], by="id") and "uses the columns ['id']" in caplog.text
@@ -368,11 +377,11 @@ def test_unusual_lines_do_not_stop_the_comparison(bucket, with_versions, caplog,
     assert load(version).split([1, 1], by=repr) and "may have changed sides" in caplog.text
 
 
-def test_a_replacement_within_the_same_second_is_not_taken_for_the_frozen_file(bucket, monkeypatch):
+def test_a_replacement_within_the_same_second_is_not_taken_for_the_frozen_file(folder, monkeypatch):
     old, new = (jsonl({"n": n, "label": label * (n == 500)} for n in range(2000)) for label in (0, 1))
-    version, listed = frozen(bucket, "lines", {"a": old}), _versions._listed
-    written = next(listed(bucket, "f/a")).modified
-    bucket.put("f/a", new)
+    version, listed = frozen(folder, "lines", {"a": old}), _versions._listed
+    written = next(listed(folder.whole, "team/f/a")).modified
+    folder.put("f/a", new)
     monkeypatch.setattr(_versions, "_listed", lambda *where: (each._replace(modified=written) for each in listed(*where)))
     with pytest.raises(orlop.Changed):
         list(load(version))
