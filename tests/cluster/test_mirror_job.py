@@ -22,8 +22,9 @@ def files_of(member: Member) -> collections.Counter[bytes]:
                                if file.read_bytes().startswith(b"<<"))
 
 
-@pytest.mark.own_cluster
-def test_changes_overtake_a_group_and_the_idle_node_writes_nothing(cluster: Cluster, admin: Account) -> None:
+@pytest.mark.parametrize("history", [pytest.param("new", marks=pytest.mark.own_cluster),
+                                     pytest.param("past", marks=pytest.mark.own_cluster(past=True))])
+def test_changes_overtake_a_group_and_the_idle_node_writes_nothing(cluster: Cluster, admin: Account, history: str) -> None:
     release = cluster.root / "release"
     for member in cluster.members:
         member.env.update(ORLOP_FAULT="point:store.mirror.grouped:1+:hold", ORLOP_FAULT_RELEASE=str(release))
@@ -37,7 +38,8 @@ def test_changes_overtake_a_group_and_the_idle_node_writes_nothing(cluster: Clus
         try:
             job = pages.start(cluster, "POST", "/v1/buckets/late", "make-n-copies", 2)
             for member in cluster.members:  # a disk's first group does not depend on its speed
-                until("the groups", lambda m=member: files_of(m) == dict.fromkeys(objects.values(), 2))
+                # A second walk may be held too, with files of its own. Those must be gone in the end.
+                until("the groups", lambda m=member: files_of(m) >= collections.Counter(dict.fromkeys(objects.values(), 2)))
             for name in NAMES:
                 if name.startswith("written"):
                     objects[name] = data_of("new " + name)
