@@ -220,3 +220,24 @@ def test_a_waiting_batch_does_not_hold_up_a_shutdown(monkeypatch):
             w.conn.send(body)
             assert stopped.stop() == 0
             assert "some objects of the batch are unavailable" in stopped.log().partition("daemon: stopping")[2]
+
+
+def test_a_batch_waits_only_once_for_a_lease():
+    """A wait of two seconds for each of the node's 40 objects would outlast the 30 s of a shutdown."""
+    with Cluster(0, 0, both=3, copies=1) as cluster:
+        stopped, *others = cluster.rebalanced().members
+        names = [f"o{i}" for i in range(120)]
+        with stopped.wire() as w:
+            w.expect(w.create_bucket("data"))
+            for name in names:
+                w.expect(w.put("data", name, b"x"))
+            for m in others:
+                m.kill()
+            until("the end of the lease", lambda: "no lease for" in stopped.log())
+            path = f"/v1/ml/moss/data?tid={stopped.ids()['target']}"
+            body = json.dumps({"in": [{"objname": name} for name in names]}).encode()
+            w.conn.request("GET", path, None, {"Expect": "100-continue", "Content-Length": str(len(body))})
+            assert w.conn.sock.recv(100).startswith(b"HTTP/1.1 100")
+            w.conn.send(body)
+            assert stopped.stop() == 0
+            assert "some objects of the batch are unavailable" in stopped.log()

@@ -1,6 +1,8 @@
 /* flow/batch/find_here.c: finds the items that lie here, one after the other. When that has to wait for a disk, some
  * workers go ahead and read the records and inodes of later items: a disk does many reads at a time in hardly more time than one. */
 #include "flow/batch/batch_priv.h"
+#include "flow/own/owner.h"
+#include "os/clock.h"
 #include "os/helpers.h"
 #include "os/sysinfo.h"
 
@@ -52,17 +54,33 @@ static void await_item(struct ahead *a, unsigned i)
         }
 }
 
+/* After one item has waited for a lease in vain, the others fail at once, until the lease returns. */
+static void find_item(struct flow_batch *b, const struct snapshot *s, unsigned i, bool *is_cut_off)
+{
+        struct batch_entry *x = &b->entries[i];
+        bool needs_lease = !x->alone && !b->o.quick;
+        if (*is_cut_off && needs_lease && !cluster_has_lease(b->node->cluster, clock_mono_ns())) {
+                flow__batch_fail(x, flow__no_lease());
+                return;
+        }
+        flow__batch_find(b, s, i);
+        if (needs_lease)
+                *is_cut_off = err_code(x->err) == ERR_UNAVAILABLE &&
+                              !cluster_has_lease(b->node->cluster, clock_mono_ns());
+}
+
 void flow__batch_find_here(struct flow_batch *b, const struct snapshot *s, unsigned from)
 {
         struct ahead ahead = { .b = b, .snap = s };
         unsigned found = 0;
+        bool is_cut_off = false;
         long mark = 0;
         (void)sysinfo_read_disk(&mark);
         for (unsigned i = from; i < b->count; i++) {
                 if (b->entries[i].state != BATCH_UNKNOWN || !is_here(b, s, i))
                         continue;
                 await_item(&ahead, i);
-                flow__batch_find(b, s, i);
+                find_item(b, s, i, &is_cut_off);
                 if (ahead.done != NULL || found++ % LOOK_EACH != 0 || !b->node->store ||
                     !sysinfo_read_disk(&mark))
                         continue;

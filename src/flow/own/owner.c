@@ -58,7 +58,7 @@ static bool is_open(struct node *n, const struct snapshot *s, const struct bucke
         return false;
 }
 
-static struct err *no_lease(void)
+struct err *flow__no_lease(void)
 {
         return err_new(ERR_UNAVAILABLE, "this target has no contact with the cluster's majority");
 }
@@ -69,7 +69,7 @@ static struct err *await_lease(struct node *n, int64_t deadline)
 {
         if (flow__await_lease(n, deadline))
                 return err_static(ERR_CONFLICT);
-        return cluster_is_ending(n->cluster) ? err_static(ERR_NOT_OWNER) : no_lease();
+        return cluster_is_ending(n->cluster) ? err_static(ERR_NOT_OWNER) : flow__no_lease();
 }
 
 struct err *flow__check_usable(const struct bucket *b)
@@ -179,7 +179,7 @@ struct err *flow_enter(struct node *n, const struct flow_ownership *o, struct ga
 {
         if (LIKELY(cluster_gate_enter(n->cluster, o->snap->placement.epoch, ret)))
                 return NULL;
-        return cluster_has_lease(n->cluster, clock_mono_ns()) ? err_static(ERR_NOT_OWNER) : no_lease();
+        return cluster_has_lease(n->cluster, clock_mono_ns()) ? err_static(ERR_NOT_OWNER) : flow__no_lease();
 }
 
 bool flow_enter_now(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,

@@ -94,4 +94,7 @@ void flow_follow(struct node *n, const struct snapshot *before, const struct sna
  * answers until the deadline: nothing was dropped. */
 MUST_CHECK struct err *flow_keep_buckets(struct node *n, int64_t deadline_mono_ns);
 
+/* UNAVAILABLE, for a target that has no lease. */
+MUST_CHECK struct err *flow__no_lease(void);
+
 #endif
