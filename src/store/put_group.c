@@ -126,7 +126,7 @@ void store_stage_group(struct store_grouped *list, unsigned n)
                 }
         write_drafts(list, files, n, false);
         for (struct store_grouped *x = list; x < list + n; x++) {
-                x->staged = x->is_stored ? staged_of(x->put) : NULL;
+                x->staged = x->put != NULL && x->is_stored ? staged_of(x->put) : NULL;
                 x->is_stored = x->staged != NULL;
                 store_put_abort(x->put);
         }
