@@ -186,8 +186,14 @@ struct err *archive_names_flush(struct archive_names *names)
         names->count = 0;
         if (err_code(e) != ERR_INVALID || names->dot == ARCHIVE_DOT_LAST)
                 return e;
-        return err_wrap(e, "pass --dot last if these members are separate samples, or --dot first "
-                           "if they are parts of one sample (\"dot\" in a request)");
+        /* The advice comes last, because a job's error that is too long loses its middle. */
+        char cause[1024];
+        struct err *advice = err_new(ERR_INVALID,
+                                     "%s: pass --dot last for separate samples, or --dot first for "
+                                     "parts of one sample (\"dot\" in a request)",
+                                     err_text(e, cause, sizeof(cause)));
+        err_free(e);
+        return advice;
 }
 
 struct err *archive_names_add(struct archive_names *names, struct str member)
